@@ -16,6 +16,13 @@
 /* The exit code if everything works but is slow, which isn't urgent. */
 #define EXIT_SLOW 3
 
+/* The first primary that replied. */
+struct primary {
+    uint64_t epoch;                      /* 0 if there is none yet */
+    char address[KVCTL_ADDRESS_SIZE];    /* as in --address */
+    char advertised[KVCTL_ADDRESS_SIZE]; /* as the server names itself */
+};
+
 struct report {
     struct kvctl_findings findings;
     struct kvctl_findings notes;
@@ -24,6 +31,7 @@ struct report {
     char store_id[40]; /* the store id of the first server that replied, other
                           than an empty replica */
     char store_address[KVCTL_ADDRESS_SIZE];
+    struct primary primary;
     uint64_t leader; /* the id of the leader whose view was checked last; 0 if
                         the last view checked wasn't a leader's */
 };
@@ -157,8 +165,8 @@ check_cluster(const struct cli *cli, struct report *report)
 
 /* Add a finding if a server's store differs from the first server's. An empty
  * replica isn't compared, because it has its own store id until it first
- * reaches its primary. */
-static void
+ * reaches its primary. Returns false if it differs. */
+static bool
 check_store(const Kv__V1__InspectReply *reply, struct report *report)
 {
     const Kv__V1__Header *header = reply->store->header;
@@ -166,7 +174,7 @@ check_store(const Kv__V1__InspectReply *reply, struct report *report)
 
     if (header->revision == 0 && reply->member != NULL &&
         reply->member->role == KV__V1__MEMBER__ROLE__REPLICA) {
-        return;
+        return true;
     }
     if (report->store_id[0] == '\0') {
         (void)snprintf(report->store_id, sizeof(report->store_id), "%s", id);
@@ -179,6 +187,41 @@ check_store(const Kv__V1__InspectReply *reply, struct report *report)
             "see other data after a failover. Remove the wrong server from "
             "the list, or take a snapshot of it and let it join the other.",
             id, report->store_address, report->store_id);
+        return false;
+    }
+    return true;
+}
+
+/* Add a finding if `member`, which may be NULL, is a second primary. --address
+ * may list one server twice, so only what the servers report is compared. */
+static void
+check_primary(const Kv__V1__Member *member, struct report *report)
+{
+    struct primary *first = &report->primary;
+
+    if (member == NULL || member->role != KV__V1__MEMBER__ROLE__PRIMARY) {
+        return;
+    }
+    if (first->epoch == 0) {
+        first->epoch = member->promised_epoch;
+        memcpy(first->address, report->findings.address,
+               sizeof(first->address));
+        (void)snprintf(first->advertised, sizeof(first->advertised), "%s",
+                       member->address);
+    } else if (first->epoch != member->promised_epoch ||
+               strcmp(first->advertised, member->address) != 0) {
+        kvctl_findings_add(
+            &report->findings, "two-primaries",
+            "Two servers are primaries, and both may take writes: this one in "
+            "epoch %llu, and %s in epoch %llu. %s",
+            (unsigned long long)member->promised_epoch, first->address,
+            (unsigned long long)first->epoch,
+            first->epoch == member->promised_epoch
+                ? "One runs on a copy of the other's data: stop it."
+                : "Stop the one with the lower epoch, and start it with the "
+                  "other's address in --replica, or in --of if it has that "
+                  "flag. It then follows, and saves its own changes in a "
+                  "file.");
     }
 }
 
@@ -206,7 +249,9 @@ check_server(struct cli *cli, struct report *report)
         return kvctl_call_failed(cli);
     }
     report->any_replied = true;
-    check_store(reply, report);
+    if (check_store(reply, report)) {
+        check_primary(reply->member, report);
+    }
     kvctl_findings_make(reply, &report->findings);
     return check_cluster(cli, report) ? 0 : CLI_EXIT_FAILED;
 }
@@ -296,16 +341,17 @@ run(struct cli *cli)
     return exit_code;
 }
 
-static const char help[] =
-    "Asks every server in --address, and prints one "
-    "line per finding, the most\n"
-    "important first. The exit code is 0 if all is "
-    "well, 3 if everything works but is\n"
-    "slow, and 1 otherwise. Notes don't change it. "
-    "Requires an operator's token.\n\n"
-    "A server with another store than the first is a finding. Notes name a\n"
-    "cluster of two, which survives no failure, and an address that is silent\n"
-    "while another one answers.";
+static const char help[] = "Asks every server in --address, and prints one "
+                           "line per finding, the most\n"
+                           "important first. The exit code is 0 if all is "
+                           "well, 3 if everything works but is\n"
+                           "slow, and 1 otherwise. Notes don't change it. "
+                           "Requires an operator's token.\n\n"
+                           "A second primary is a finding, and so is a server "
+                           "with another store than\n"
+                           "the first. Notes name a cluster of two, which "
+                           "survives no failure, and an\n"
+                           "address that is silent while another one answers.";
 
 const struct cli_command command_doctor =
     CLI_COMMAND("doctor", "", "diagnose problems and suggest fixes",

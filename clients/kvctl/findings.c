@@ -32,8 +32,8 @@
  * then warnings of future problems. */
 static const char *const ranks[] = {
     "no-answer", "store-away", "no-cluster", "removed", "no-leader", "stopped",
-    "store-gone", "diverged", "certificate-ended", "refused", "full",
-    "replicas-missing", "other-store", "member-cloned", "member-away",
+    "store-gone", "two-primaries", "diverged", "certificate-ended", "refused",
+    "full", "replicas-missing", "other-store", "member-cloned", "member-away",
     "member-still", "store-still", "member-forgot", "replica-away",
     "replica-still", "no-primary", "member-full", "orphans", "weakened",
     "disk-nearly-full", "nearly-full", "not-reloaded", "certificate-ends",
@@ -312,14 +312,15 @@ check_capacity(const Kv__V1__InspectReply *reply,
             findings, "nearly-full",
             "The store is nearly full: %s of %s. %s with a larger --map-size. "
             "Its history of %llu revisions is a part of "
-            "that: if nobody needs it, 'kvctl compact' gives it up; no "
+            "that: if nobody needs it, 'kvctl compact %llu' gives it up; no "
             "snapshot has it.",
             size_text(store->size, size), size_text(store->size_max, size_max),
             strcmp(store->engine, "memory") == 0
                 ? "It is in memory alone, so keep it with 'kvctl snapshot "
                   "FILE', and start the server again with --restore FILE, and"
                 : "Start the server again",
-            (unsigned long long)kept);
+            (unsigned long long)kept,
+            (unsigned long long)store->header->revision);
     }
     if (!store->full && has_disk(reply) && disk_is_nearly_full(reply) &&
         !file_holds_disk(reply)) {

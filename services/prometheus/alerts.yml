@@ -157,7 +157,8 @@ groups:
         annotations:
           summary: "The store at {{ $labels.instance }} has nearly reached --map-size"
           description: >-
-            Start it again with more. If nobody needs its history, 'kvctl compact' gives that up.
+            Start it again with more. If nobody needs its history, 'kvctl compact REVISION'
+            gives that up. 'kvctl doctor' prints the revision.
 
       - alert: MemberAway
         expr: >-

@@ -246,15 +246,27 @@ Test(doors, a_value_that_store_has_kept_is_not_deleted_without_the_flag)
 Test(doors, looking_after_a_store)
 {
     char data[96];
-    const char *const arguments[] = {"--listen",    "tcp://127.0.0.1:0",
-                                     "--role",      "primary",
-                                     "--ack=async", "--data",
-                                     data,          "--tokens",
-                                     self.tokens,   NULL};
+    char token[96];
+    char replica[96];
+    const char *const arguments[] = {"--listen=tcp://127.0.0.1:0",
+                                     "--role=primary",
+                                     "--ack=async",
+                                     "--replica",
+                                     replica,
+                                     "--peer-token-file",
+                                     token,
+                                     "--data",
+                                     data,
+                                     "--tokens",
+                                     self.tokens,
+                                     NULL};
     struct rpcrt_channel *channel;
     struct daemon primary;
 
     (void)snprintf(data, sizeof data, "%s/primary", self.folder);
+    (void)snprintf(replica, sizeof replica, "ipc://%s/replica", self.folder);
+    (void)snprintf(token, sizeof token, "%s/token", self.folder);
+    daemon_file_write(token, "keeper\n");
     cr_assert(daemon_start(&primary, "KVD", arguments, NULL));
     channel = dial(primary.address, NULL);
     expect_for_operators(channel, &kv_replication_rpc);

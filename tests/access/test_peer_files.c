@@ -66,7 +66,6 @@ Test(peer_files, a_token_that_all_can_read)
 
     EXPECT_START(0644, refusal, PRIMARY, "--replica=ipc://other", TOKEN);
     EXPECT_START(0644, refusal, REPLICA, "--of=ipc://other", TOKEN);
-    EXPECT_START(0644, refusal, PRIMARY, TOKEN);
 }
 
 Test(peer_files, a_token_in_a_pipe)
@@ -88,7 +87,14 @@ Test(peer_files, a_primary_without_a_token)
     EXPECT_START(0600, NULL, PRIMARY, "--replica=ipc://other",
                  "--tokens=tokens", "--peer-token-file=token");
     EXPECT_START(0600, NULL, PRIMARY, "--replica=ipc://other", "--no-auth");
-    EXPECT_START(0600, NULL, PRIMARY, "--tokens=tokens");
+}
+
+Test(peer_files, a_primary_without_a_replica)
+{
+    static const char refusal[] = "requires --replica ADDRESS";
+
+    EXPECT_START(0600, refusal, PRIMARY, TOKEN);
+    EXPECT_START(0600, refusal, "--role=primary", "--ack=all", TOKEN);
 }
 
 Test(peer_files, certificates_for_each_address)

@@ -67,6 +67,7 @@ static const char *const store_commands[][WORDS_MAX] = {
     {"doctor"},
     {"snapshot", "/dev/null"},
     {"compact"},
+    {"compact", "1"},
     {"members"},
     {"promote"},
 };

@@ -301,6 +301,8 @@ Test(doctor, knows_what_stores_and_disks_suffer_from, .timeout = 60)
     EXPECT_EXIT(&patient.front, 0, patient_show(&patient));
     patient.store.size = 90000000;
     EXPECT_FINDING(&patient, "nearly-full", "90.0 MB of 100 MB");
+    patient.store.size = 90000000;
+    EXPECT_FINDING(&patient, "nearly-full", "'kvctl compact 100000'");
     patient.reply.disk_free = 5000000;
     EXPECT_FINDING(&patient, "disk-nearly-full", "only 5.0 MB left");
     patient.reply.disk_free = 0;

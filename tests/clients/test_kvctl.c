@@ -399,9 +399,12 @@ Test(kvd, takes_no_changes_while_its_files_are_gone, .timeout = 60)
 
 Test(kvd, needs_the_role_of_its_directory_and_a_mode, .timeout = 60)
 {
-    const char *const primary[] = {"--role=primary", "--ack=async", NULL};
+    char replica[FRONT_PATH_SIZE];
+    const char *const primary[] = {"--role=primary", "--ack=async", "--replica",
+                                   replica, NULL};
 
     BARE_FRONT(front);
+    (void)snprintf(replica, sizeof(replica), "ipc://%s/replica", front.folder);
     EXPECT_EXIT(
         &front, 2,
         script_run(
@@ -599,6 +602,17 @@ Test(kvctl, forgets_history_when_told_so, .timeout = 60)
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "1"));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "2"));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "3"));
+    /* An unset variable discards nothing, whether it is quoted or not. */
+    EXPECT_EXIT(&front, 2, KVCTL(&front, "compact"));
+    EXPECT_IN(front.result.err, "the latest is 3");
+    EXPECT_EXIT(&front, 2, KVCTL(&front, "compact", ""));
+    EXPECT_IN(front.result.err, "the latest is 3");
+    EXPECT_EXIT(&front, 64 + RPCRT_INVALID_ARGUMENT,
+                front_run(&front, "RPCCTL", "",
+                          (const char *[]){front.kvd.address, "call", "Compact",
+                                           "{}", NULL}));
+    EXPECT_IN(front.result.err, "the latest is 3");
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "get", "a", "--revision", "1"));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "compact", "2"));
     EXPECT_OUT(&front, "oldest revision 2\n");
     EXPECT_EXIT(&front, 64 + RPCRT_OUT_OF_RANGE,
@@ -614,7 +628,7 @@ Test(kvctl, forgets_history_when_told_so, .timeout = 60)
         KVCTL(&front, "watch", "--revision", "3", "--until-revision", "3"));
     EXPECT_EXIT(&front, 64 + RPCRT_OUT_OF_RANGE, KVCTL(&front, "compact", "9"));
     EXPECT_EXIT(&front, 2, KVCTL(&front, "compact", "two"));
-    EXPECT_EXIT(&front, 0, KVCTL(&front, "compact", "--json"));
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "compact", "3", "--json"));
     EXPECT_IN(front.result.out,
               "\"revision\":3,\"oldest_revision\":3,\"wanted_revision\":3}\n");
 }

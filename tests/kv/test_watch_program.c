@@ -144,7 +144,7 @@ Test(kvctl_watch, of_a_quiet_key_outlives_the_history, .timeout = 60)
     KVCTL(&desk, "put", "busy", "1");
     KVCTL(&desk, "put", "busy", "2");
     KVCTL(&desk, "put", "busy", "3");
-    KVCTL(&desk, "compact");
+    KVCTL(&desk, "compact", "4");
     (void)poll(NULL, 0, 2000);
     (void)daemon_end(&desk.daemon, SIGTERM);
     kvd_start(&desk);

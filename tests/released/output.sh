@@ -37,8 +37,8 @@ finish() {
 trap finish EXIT
 trap 'exit 130' INT TERM
 
-# What a session finds: a shop, its store in memory, a cluster of one member, and a store
-# that may have replicas, each on a socket file and by HTTP. Passwords are quickly checked.
+# What a session finds: a shop, its store in memory, a cluster of one member, and a primary
+# with its replica, each on a socket file and by HTTP. Passwords are quickly checked.
 open() {
     for who in shop payment 'keeper --operator'; do
         # shellcheck disable=SC2086 # several words
@@ -57,6 +57,8 @@ open() {
     start member kvd --engine raft --data member --tokens kvd.tokens \
         --peer-listen tcp://127.0.0.1:0 --peer-token-file kv-keeper.token
     start primary kvd --role primary --ack async --data primary --tokens kvd.tokens \
+        --peer-token-file kv-keeper.token --replica ipc://replica.sock
+    start replica kvd --role replica --of ipc://primary.sock --data replica --tokens kvd.tokens \
         --peer-token-file kv-keeper.token
     start paymentd --tokens paymentd.tokens --secrets paymentd.secrets --insecure-plaintext \
         --kv ipc://kvd.sock --kv-token-file kv-payment.token

@@ -82,8 +82,8 @@ check_code(struct rpcrt_call *call)
 }
 
 static void
-expect_all(struct keeping *c, enum keeping_who who, enum rpcrt_code of_inspect,
-           enum rpcrt_code expected)
+expect_all(struct keeping *c, enum keeping_who who, uint64_t revision,
+           enum rpcrt_code of_inspect, enum rpcrt_code expected)
 {
     Kv__V1__InspectRequest inspect = KV__V1__INSPECT_REQUEST__INIT;
     Kv__V1__CompactRequest compact = KV__V1__COMPACT_REQUEST__INIT;
@@ -91,6 +91,7 @@ expect_all(struct keeping *c, enum keeping_who who, enum rpcrt_code of_inspect,
     const Kv__V1__CompactReply *compacted;
     struct rpcrt_call *call = keeping_call(c, who);
 
+    compact.revision = revision;
     expect_call(of_inspect, kv_maintenance_inspect(call, &inspect, &inspected));
     expect_call(expected, kv_maintenance_compact(call, &compact, &compacted));
     expect_call(expected, snapshot_code(call));
@@ -98,22 +99,23 @@ expect_all(struct keeping *c, enum keeping_who who, enum rpcrt_code of_inspect,
 }
 
 static void
-expect_rejected(struct keeping *c, enum keeping_who who, enum rpcrt_code code)
+expect_rejected(struct keeping *c, enum keeping_who who, uint64_t revision,
+                enum rpcrt_code code)
 {
-    expect_all(c, who, code, code);
+    expect_all(c, who, revision, code, code);
 }
 
 CONTRACT(only_an_operator_looks_after_the_server)
 {
     uint64_t revision = keeping_put(c, "a", "1");
+    uint64_t latest = keeping_put(c, "a", "2");
 
-    keeping_put(c, "a", "2");
-    expect_rejected(c, NOBODY, RPCRT_UNAUTHENTICATED);
-    expect_rejected(c, UNKNOWN_TOKEN, RPCRT_UNAUTHENTICATED);
-    expect_rejected(c, OWNER, RPCRT_PERMISSION_DENIED);
-    expect_rejected(c, READER, RPCRT_PERMISSION_DENIED);
+    expect_rejected(c, NOBODY, latest, RPCRT_UNAUTHENTICATED);
+    expect_rejected(c, UNKNOWN_TOKEN, latest, RPCRT_UNAUTHENTICATED);
+    expect_rejected(c, OWNER, latest, RPCRT_PERMISSION_DENIED);
+    expect_rejected(c, READER, latest, RPCRT_PERMISSION_DENIED);
     expect_text(keeping_state(c, revision), "a=1");
-    expect_all(c, OPERATOR, RPCRT_OK, expected_of(c));
+    expect_all(c, OPERATOR, latest, RPCRT_OK, expected_of(c));
 }
 
 /* -- Inspect --------------------------------------------------------------- */
@@ -169,7 +171,9 @@ CONTRACT(compact_forgets_what_is_before_a_revision)
     expect_text(keeping_state(c, second), "a=2");
     keeping_expect_next(compact(call, first, RPCRT_OK), second, 0);
     (void)compact(call, third + 1000000, RPCRT_OUT_OF_RANGE);
-    keeping_expect_next(compact(call, 0, RPCRT_OK), third, 0);
+    (void)compact(call, 0, RPCRT_INVALID_ARGUMENT);
+    expect_text(keeping_state(c, second), "a=2");
+    keeping_expect_next(compact(call, third, RPCRT_OK), third, 0);
     expect_text(keeping_state(c, 0), "a=3");
 }
 

@@ -59,14 +59,18 @@ def await_sales(shop):
     wait_for("sales", lambda: len(shop.sales(began)) >= 2)
 
 
+def latest_revision(store, at=None):
+    return str(json.loads(store.do("--json", "status", at=at))["revision"])
+
+
 def free_keys(store):
     store.do("snapshot", "rescue")
     store.do("del", "--prefix", "big/", "--max", "100000")
-    deleted = int(json.loads(store.do("--json", "status"))["revision"])
+    deleted = latest_revision(store)
 
     def is_dropped():
-        store.kvctl("compact")  # It stops short while the shop reads an older revision.
-        return int(json.loads(store.do("--json", "status"))["oldest_revision"]) >= deleted
+        store.kvctl("compact", deleted)  # It stops short while the shop reads an older revision.
+        return int(json.loads(store.do("--json", "status"))["oldest_revision"]) >= int(deleted)
 
     wait_for("the history is dropped", is_dropped)
 
@@ -77,7 +81,8 @@ def free_keys(store):
 @recipe("cluster", "Administration", "Backup", "Nightly backups")
 def chores(store, shop):
     (store.ground.folder / "backups").mkdir()
-    for words in ("doctor", "status", "cluster status", "cluster transfer", "check", "compact",
+    for words in ("doctor", "status", "cluster status", "cluster transfer", "check",
+                  f"compact {latest_revision(store)}",
                   "snapshot one", "snapshot status one", *["put a 1", "snapshot --keep 2 backups"] * 3):
         store.do(*words.split())
     backups = os.listdir(store.ground.folder / "backups")
@@ -336,7 +341,7 @@ def replica_lost(store, shop):
 def replica_long_down(store, shop):
     store.servers["kv2"].end()
     await_sales(shop)
-    store.do("compact", at="kv1")
+    store.do("compact", latest_revision(store, at="kv1"), at="kv1")
     store.servers["kv2"].start()
     store.await_caught_up("kv2")
 
@@ -371,7 +376,7 @@ def member_long_down(store, shop):
     before = len(store.servers[name].log())
     for _ in range(150):
         store.do("put", "hot", "@megabyte")
-    store.do("compact")
+    store.do("compact", latest_revision(store))
     store.servers[name].start()
     store.await_caught_up(name)
     assert "takes the store" in store.servers[name].log()[before:]

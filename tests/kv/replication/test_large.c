@@ -176,12 +176,12 @@ value_put(struct rpcrt_call *call, uint8_t key)
 
 static void
 daemon_open(struct daemon *daemon, const char *folder, const char *role,
-            const char *flag, const char *of)
+            const char *flag, const char *address, const char *ack)
 {
     const char *const arguments[] = {
         "--data", folder, "--listen",  "tcp://127.0.0.1:0",
         "--role", role,   "--no-auth", flag,
-        of,       NULL};
+        address,  ack,    NULL};
 
     cr_assert(daemon_start(daemon, "KVD", arguments, NULL));
 }
@@ -196,20 +196,24 @@ Test(large, values_come_to_a_replica_on_a_slow_line, .timeout = 120)
     struct proxy_error error;
     struct proxy *proxy = NULL;
     char folders[2][64];
+    char absent[96];
     size_t i;
 
     options.plan.faults[PROXY_DOWN].bytes_per_s = 500000;
     for (i = 0; i < 2; i++) {
         daemon_folder_make(folders[i]);
     }
-    daemon_open(&daemons[0], folders[0], "primary", "--ack", "async");
+    /* An async primary also serves a replica that it doesn't list. */
+    (void)snprintf(absent, sizeof(absent), "ipc://%s/absent", folders[1]);
+    daemon_open(&daemons[0], folders[0], "primary", "--replica", absent,
+                "--ack=async");
     calls[0] = call_new(&daemons[0], &channels[0]);
     value_put(calls[0], 'a');
     options.target = daemons[0].address;
     cr_assert_eq(proxy_start(&options, &error, &proxy), RPCRT_OK, "%s",
                  error.text);
     daemon_open(&daemons[1], folders[1], "replica", "--of",
-                proxy_address(proxy));
+                proxy_address(proxy), NULL);
     calls[1] = call_new(&daemons[1], &channels[1]);
     while (!has_value(calls[1], 'a')) {
     }

@@ -1,13 +1,14 @@
 /*
  * A primary that was replaced never serves again, even if its disk can't take
  * the new role. An async primary needs nobody's confirmation, so nothing else
- * would stop it.
+ * would stop it. The doctor reports one that can't learn of its successor.
  */
 #include "support/reader.h"
 
 #include <criterion/criterion.h>
 #include <poll.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -107,4 +108,41 @@ Test(replaced, primary_that_can_save_nothing_remembers_its_successor)
         (void)poll(NULL, 0, PAUSE_MS);
     }
     cr_expect(!state.primary);
+}
+
+/* Run the doctor on two members. Returns true if it reports two primaries. */
+static bool
+doctor_finds_two(const struct group *group, unsigned first, unsigned second,
+                 struct daemon_result *ret_result)
+{
+    char list[2 * DAEMON_ADDRESS_SIZE];
+
+    (void)snprintf(list, sizeof(list), "%s,%s",
+                   group->members[first].client_address,
+                   group->members[second].client_address);
+    daemon_run("KVCTL", (const char *[]){"--address", list, "doctor", NULL},
+               NULL, ret_result);
+    return strstr(ret_result->out, "Two servers are primaries") != NULL;
+}
+
+Test(replaced, primary_fails_the_doctor_until_it_reaches_its_replica)
+{
+    struct daemon_result result;
+
+    GROUP(group, 2, "async");
+    cr_expect_not(doctor_finds_two(&group, 0, 1, &result), "%s", result.out);
+    cr_expect_not(doctor_finds_two(&group, 0, 0, &result), "%s", result.out);
+    group_end(&group, 0, SIGKILL);
+    cr_assert(group_promote(
+        &group, &(struct group_promotion){.member = 1, .accept_loss = true}));
+    group_link(&group, 0, 1, "blackhole=1", "blackhole=1");
+    group_start(&group, 0);
+    cr_expect(doctor_finds_two(&group, 1, 0, &result), "%s", result.out);
+    cr_expect_eq(result.exit_code, 1);
+    cr_expect_not_null(strstr(result.out, "this one in epoch 1, and"), "%s",
+                       result.out);
+    cr_expect_not_null(strstr(result.out, "the lower epoch"), "%s", result.out);
+    group_link(&group, 0, 1, NULL, NULL);
+    group_await(&group, 1);
+    cr_expect_not(doctor_finds_two(&group, 1, 0, &result), "%s", result.out);
 }

@@ -165,14 +165,19 @@ start_services(void)
 static void
 start_all(void)
 {
+    char absent[PATH_SIZE];
+
+    /* The replica has no port yet. An async primary also serves one that it doesn't list. */
+    (void)snprintf(absent, sizeof absent, "ipc://%s/absent", town.folder);
     start(MEMBER, (const char *[]){"--listen", SECURE, "--listen",
                                    "https://127.0.0.1:0", "--peer-listen",
                                    SECURE, "--engine", "raft", "--data",
                                    town.data[MEMBER], "--no-auth", NULL});
     found_cluster();
-    start(PRIMARY, (const char *[]){"--listen", SECURE, "--role", "primary",
-                                    "--ack=async", "--data", town.data[PRIMARY],
-                                    "--no-auth", NULL});
+    start(PRIMARY,
+          (const char *[]){"--listen", SECURE, "--role", "primary",
+                           "--ack=async", "--replica", absent, "--data",
+                           town.data[PRIMARY], "--no-auth", NULL});
     start(REPLICA,
           (const char *[]){"--listen", SECURE, "--role", "replica", "--of",
                            town.daemons[PRIMARY].address, "--data",
