@@ -33,7 +33,8 @@ run(struct cli *cli)
 static const char help[] =
     "Reads the old and the new password from the first two lines of standard "
     "input.\n"
-    "On a terminal, prompts for them without echo. Ends your other sessions.";
+    "On a terminal, prompts for them without echo. Ends your other sessions.\n"
+    "Only for customers: staff passwords are in the file of petstored --staff.";
 
 const struct cli_command command_password = CLI_COMMAND(
     "password", "", "change your password", .help = help, .run = run);

@@ -146,6 +146,7 @@ function refuse(form, name, text) {
 
 /** Build the screen for changing the password, from the login form's template. */
 export function passwordScreen() {
+  if (userIsStaff()) throw new CallError("not_found", "password"); // a staff password is in the server's file
   const root = copy("login"), form = one(root, "form", HTMLFormElement);
   const old = one(form, "#user", HTMLInputElement), fresh = one(form, "#password", HTMLInputElement);
   const button = write(form, ".button", "Change password"), gone = leaving();

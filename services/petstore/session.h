@@ -5,6 +5,9 @@
  * A token is 32 random bytes, and the hash is SHA-256. Once a minute, each
  * server reads all sessions and deletes the expired ones: see clock.h.
  *
+ * A staff session also has a digest of the password that opened it, and works only
+ * while the server's staff file has that password.
+ *
  * While the store is full, only staff can log in, so that they can remove pets.
  * The new session replaces one of their own, or takes room that the server
  * reserved for them at its start or at the end of their last session.
@@ -21,6 +24,7 @@
 struct shop_user {
     const char *name;
     bool staff;
+    const char *password; /* only to open a staff session: the staff file's */
     bool store_full; /* the store is full: open the smallest session possible */
     struct common_record session;
 };
@@ -73,8 +77,8 @@ enum rpcrt_code shop_session_find(const struct shop_service *service,
                                   const char *user,
                                   char ret_key[SHOP_SESSION_KEY_SIZE]);
 
-/* Free space in a full store for the session that the next commit of `work`
- * opens. Deletes the session under `key`, or, if `key` is "", the user's
+/* Free space in a full store for what the next commit of `work` writes, which may be as
+ * large as a session. Deletes the session under `key`, or, if `key` is "", the user's
  * placeholder from shop_session_reserve(). Returns OK, or the work's error. */
 enum rpcrt_code shop_session_replace(struct common_work *work, const char *user,
                                      const char *key);

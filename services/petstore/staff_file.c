@@ -8,6 +8,18 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+
+const struct shop_staff_line *
+shop_staff_find(const struct shop_staff *staff, const char *name)
+{
+    for (size_t i = 0; i < staff->n_users; i++) {
+        if (strcmp(staff->users[i].name, name) == 0) {
+            return &staff->users[i];
+        }
+    }
+    return NULL;
+}
 
 /* Split a line into name and password, in place. Spaces around the password are
  * dropped, and spaces inside it are kept. Returns an error message, or NULL if
@@ -57,7 +69,11 @@ staff_lines_read(struct rpcrt__lines *lines, struct shop_staff *staff)
             continue;
         }
         user->number = lines->number;
-        why = staff_parse(user++);
+        why = staff_parse(user);
+        if (why == NULL && shop_staff_find(staff, user->name) != NULL) {
+            why = "an earlier line has the same name; keep only one";
+        }
+        user++;
         staff->n_users++;
         if (staff->n_users == SHOP_STAFF_MAX) {
             return why != NULL ? why : "more than 63 staff users";

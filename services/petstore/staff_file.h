@@ -34,6 +34,9 @@ struct shop_staff {
 enum rpcrt_code shop_staff_open(const char *path,
                                 struct common_error *ret_error,
                                 struct shop_staff **ret_staff);
+/* Return the line of `name`, or NULL if there is none. */
+const struct shop_staff_line *shop_staff_find(const struct shop_staff *staff,
+                                              const char *name);
 /* Warn about each password that seems to include a comment: it has a # with a
  * blank before or after it. The password stays as it is, because it may be in
  * use, and isn't logged. */

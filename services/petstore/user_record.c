@@ -44,6 +44,12 @@ shop_user_of(const struct common_record *record)
     return (const Petstore__Record__User *)record->message;
 }
 
+bool
+shop_user_is_customer(const Petstore__Record__User *user)
+{
+    return user != NULL && !user->staff && user->password[0] != '\0';
+}
+
 void
 shop_user_put(struct common_work *work, const struct common_record *record,
               const Petstore__Record__User *user)

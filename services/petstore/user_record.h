@@ -30,6 +30,10 @@ enum rpcrt_code shop_user_find(struct common_work *work, const char *name,
  * exist. */
 const Petstore__Record__User *shop_user_of(const struct common_record *record);
 
+/* Return true if `user`, which may be NULL, has registered as a customer. Any other
+ * record belongs to present or former staff. */
+bool shop_user_is_customer(const Petstore__Record__User *user);
+
 /* Write `user` in the next commit of `work`, which expects `record` to be
  * unchanged. */
 void shop_user_put(struct common_work *work, const struct common_record *record,

@@ -1,6 +1,6 @@
 /*
  * The file of petstored --staff decides who is staff: after a reload, after a restore,
- * and at a server without the file.
+ * with a used-up quota, and at a server without the file.
  */
 #include "tests/support/daemon.h"
 #include "tests/support/service_fixture.h"
@@ -88,6 +88,13 @@ end(void)
 TestSuite(staff, .init = start, .fini = end, .timeout = 180);
 
 static void
+reload_with(const char *text)
+{
+    (void)fixture_file(folder, "staff", text);
+    cr_assert_eq(kill(shop.pid, SIGHUP), 0);
+}
+
+static void
 expect_only_sams_second_password(void)
 {
     await_login("sam", "second-password");
@@ -103,8 +110,7 @@ Test(staff, who_left_stay_out_after_a_reload_and_a_restore)
     cr_assert_eq(
         RUN("KVCTL", NULL, "--address", "ipc://kv", "snapshot", "night"), 0,
         "%s", result.err);
-    (void)fixture_file(folder, "staff", "sam second-password\n");
-    cr_assert_eq(kill(shop.pid, SIGHUP), 0);
+    reload_with("sam second-password\n");
     expect_only_sams_second_password();
     cr_expect_eq(daemon_end(&store, SIGTERM), 0);
     START(&store, "KVD", STORE, "--restore", "night", "--restore-wait-ms", "0");
@@ -116,15 +122,54 @@ Test(staff, are_none_at_a_server_without_the_file)
     cr_expect_eq(daemon_end(&shop, SIGTERM), 0);
     START(&shop, "PETSTORED", SHOP_FLAGS);
     cr_expect_neq(PETCTL("kim", NULL, "cart"), 0);
-    cr_expect_not(logs_in("kim", "kims-password"));
     cr_expect_not_null(strstr(result.err, "--staff"), "%s", result.err);
+    cr_expect_not(logs_in("kim", "kims-password"));
+}
+
+static void
+quota_use_up(void)
+{
+    cr_assert_eq(RUN("KVCTL", NULL, "--address", "ipc://kv", "quota", "default",
+                     "--max", "1"),
+                 0, "%s", result.err);
+    cr_assert_neq(PETCTL("ann", "anns-password", "register", "ann"), 0);
+}
+
+Test(staff, get_a_new_password_while_the_quota_is_used_up)
+{
+    cr_assert_eq(PETCTL("leaked", "first-password", "login", "sam"), 0);
+    quota_use_up();
+    reload_with("eve eves-password\nsam second-password\n");
+    expect_only_sams_second_password();
+
+    /* Nor does the line that finds no room stop the shop from starting. */
+    cr_expect_eq(daemon_end(&shop, SIGTERM), 0);
+    START(&shop, "PETSTORED", SHOP_FLAGS, "--staff", "staff");
+    cr_expect_eq(PETCTL("sam", NULL, "logout"), 0, "%s", result.err);
+    cr_expect(logs_in("sam", "second-password"), "%s", result.err);
+}
+
+/* One of them has a session, and the other only a reserve. */
+Test(staff, are_removed_while_the_quota_is_used_up)
+{
+    quota_use_up();
+    cr_assert_eq(PETCTL("kim", NULL, "logout"), 0, "%s", result.err);
+    cr_assert(logs_in("kim", "kims-password"), "%s", result.err);
+    cr_assert_eq(PETCTL("kim", NULL, "logout"), 0, "%s", result.err);
+    cr_expect_eq(PETCTL("sam", NULL, "staff", "remove", "kim"), 0, "%s",
+                 result.err);
+    cr_expect_eq(PETCTL("sam", NULL, "staff", "remove", "sam"), 0, "%s",
+                 result.err);
+    cr_expect_not(logs_in("kim", "kims-password"));
+    cr_expect_not_null(strstr(result.err, "revoked"), "%s", result.err);
+    cr_expect_not(logs_in("sam", "first-password"));
+    cr_expect_not_null(strstr(result.err, "revoked"), "%s", result.err);
 }
 
 Test(staff, are_reloaded_while_the_store_is_away)
 {
     cr_expect_eq(daemon_end(&store, SIGTERM), 0);
-    (void)fixture_file(folder, "staff", "sam second-password\n");
-    cr_assert_eq(kill(shop.pid, SIGHUP), 0);
+    reload_with("sam second-password\n");
     await_logged("SIGHUP: read anew");
     START(&store, "KVD", STORE);
     await_login("sam", "second-password");

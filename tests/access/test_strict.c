@@ -4,7 +4,7 @@
  */
 #include "common/strict.h"
 #include "common/tokens.h"
-#include "petstore/staff.h"
+#include "petstore/staff_file.h"
 #include "tests/support/daemon.h"
 #include "tests/support/port.h"
 #include "tests/support/probe.h"

@@ -46,8 +46,9 @@ static const char *const ignored[] = {"!", "payment bank/",
 
 /* The JSON members that are random, or that tell how a state was reached. */
 static const char *const dropped[] = {
-    "\"callId\":",     "\"clock\":",    "\"declinedRevision\":",
-    "\"parameters\":", "\"repeated\":", "\"token\":"};
+    "\"callId\":",     "\"clock\":",          "\"declinedRevision\":",
+    "\"parameters\":", "\"passwordDigest\":", "\"repeated\":",
+    "\"token\":"};
 
 /* A merchant has many accounts, and a payment chooses one at random. So all
  * accounts with the same masked key make one line. */

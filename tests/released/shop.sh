@@ -163,13 +163,15 @@ replace() {
     fi
     daemon_stop "$1" KILL
     start "$1" "$now"
+    # The release's staff sessions have no digest of the password, so they end.
+    [ "$1" != petstored ] || await as sam login sam --password-file sam.password >/dev/null
     for job in $waiting; do
         wait "$job"
     done
     go_on "today's $1"
 }
 
-# Succeed once no order is under way. The staff session is the one that the release opened.
+# Succeed once no order is under way.
 is_settled() {
     as sam orders --customer '*' >all || return
     ! grep -vwE 'PAID|REFUNDED|CANCELLED' all >&2

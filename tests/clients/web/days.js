@@ -113,14 +113,15 @@ for (const [currency, sign, price, shown, press] of /** @type {const} */ ([
 test("after a session has ended, each screen names the cause and offers a login", async (t) => {
   const { page, sh, go } = await openShop(t, "EUR");
   await sh(`for pet in a b; do petctl add --id $pet --species cat --name $pet --price 5; done
-    petctl cart add a; petctl checkout --card 4111111111111111 --expiry 12/40`);
+    petctl cart add a; petctl checkout --card 4111111111111111 --expiry 12/40
+    echo '${PASSWORD}' | petctl register patty`);
   const { id } = JSON.parse(await sh("petctl --json orders"));
   for (const [screen, ...names] of [
     [`order&id=${id}`, "Return and refund", "Confirm"], [`customer&name=${id}`, "Refund", "Confirm"], ["password", "Change password"],
     ["staff&id=b", "Save"], ["staff&id=b", "Remove pet", "Confirm"], ["stock", "Download"],
   ]) {
     await go(`screen=${screen}`);
-    await page.getByLabel("Name").fill("sam");
+    await page.getByLabel("Name").fill(screen === "password" ? "patty" : "sam");
     await page.getByLabel("Password").fill(PASSWORD);
     await page.getByRole("button", { name: "Log in" }).click();
     await page.getByRole("button", { name: names[0] }).waitFor();

@@ -1,7 +1,7 @@
 // Journeys through the shop, and what its pages promise to browsers.
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { addPet, browser, call, check, choose, enterStaff, fits, gate, headline, HURRY, openCart, pay, register, sell, SHOP, visitor } from "./browser.js";
+import { addPet, browser, call, check, choose, enterStaff, fits, gate, headline, HURRY, openCart, pay, register, sell, SHOP, staffTab, visitor } from "./browser.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -47,6 +47,15 @@ describe("the shop", { concurrency: 3 }, () => {
     await page.getByText("You’ve been logged out.").waitFor();
     await page.reload();
     await page.getByRole("link", { name: "Log in" }).waitFor();
+    await page.context().close();
+  });
+
+  test("staff are offered no change of their password", async () => {
+    const page = await staffTab("?screen=orders");
+    await page.getByRole("heading", { level: 1, name: /orders/ }).waitFor();
+    assert.equal(await page.getByRole("link", { name: "Change your password" }).count(), 0);
+    await page.goto(`${SHOP}?screen=password`);
+    await headline(page, "Page not found");
     await page.context().close();
   });
 
