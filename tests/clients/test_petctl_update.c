@@ -154,14 +154,18 @@ sold_check(size_t n_others)
     EXPECT_EXIT(&front, 0, PETCTL(&front, "list", "--species", "cat"));
     EXPECT_OUT(&front, "");
 
-    /* Once the shop has another, the same rows mean that one. */
+    /* Once the shop has another, a row means that one, unless the sold pet came
+     * from it. */
     EXPECT_EXIT(&front, 0,
                 PETCTL(&front, "add", "--id", "b", "--species", "cat", "--name",
                        "Zo\u00eb O'Hara (2)", "--price", "7"));
+    EXPECT_EXIT(&front, 1, update(&front, sheet));
+    EXPECT_IN(front.result.err, "add the id 'b' to change its namesake");
+    EXPECT_EXIT(&front, 0, update(&front, dearer));
+    EXPECT_IN(front.result.err, "(b) cost 7.00 EUR, and now costs 3.00 EUR");
+    EXPECT_EXIT(&front, 0, update(&front, "id,price\nb,2\n"));
+    EXPECT_IN(front.result.err, "(b) cost 3.00 EUR, and now costs 2.00 EUR");
     EXPECT_EXIT(&front, 0, update(&front, sheet));
-    EXPECT_IN(front.result.err, "(b) cost 7.00 EUR, and now costs 2.00 EUR");
-    EXPECT_EXIT(&front, 0, update(&front, "id,price\nb,8\n"));
-    EXPECT_IN(front.result.err, "(b) cost 2.00 EUR, and now costs 8.00 EUR");
 
     /* The shop can't search for this name, which fails only its own row. */
     EXPECT_EXIT(

@@ -55,6 +55,11 @@ describe("staff edit pets", { concurrency: 3 }, () => {
     assert.deepEqual(await pricesOf("pika"), ["Clover 1200", "Thistle 500"]);
     await field.fill("species,name,price\npika,Thistle,5\n");
     await page.getByText("Already in the shop").waitFor();
+    await field.fill("species,name,price\npika,Thistle,6");
+    await save();
+    await field.fill("species,name,price\npika,Thistle,5"); // the sold pet's row must not reprice its namesake
+    await page.getByText("To change the other pet with this name").waitFor();
+    await page.getByText("1 row won’t be saved unless ticked.").waitFor();
     await field.fill(`species,name,price\npika,Dandelion,49\n${"pika,Pip,1\n".repeat(9)}`); // too many rows to search for each
     await page.getByText("1 row won’t be saved unless ticked.").waitFor();
     await page.getByRole("button", { name: "Save 9 rows" }).waitFor();
