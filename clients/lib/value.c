@@ -20,7 +20,8 @@ file_read(const struct cli *cli, const char *name, FILE *file, size_t size_max,
     size_t capacity = 0;
 
     while (!feof(file) && !ferror(file) && bytes.size <= size_max) {
-        size_t larger = capacity > 0 ? 2 * capacity : 4096;
+        size_t twice = capacity > 0 ? 2 * capacity : 4096;
+        size_t larger = twice < size_max ? twice : size_max + 1;
         uint8_t *data = realloc(bytes.data, larger);
 
         if (data == NULL) {

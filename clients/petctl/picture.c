@@ -6,13 +6,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 /* The shop's limit for a picture, in bytes. */
 #define PICTURE_SIZE_MAX (1u << 20)
 /* The largest file that is sent, because another shop may take more. */
 #define SENT_SIZE_MAX (3u << 20)
-/* The largest file that is read, to tell its size. */
-#define FILE_SIZE_MAX (256u << 20)
 
 static bool remove_picture;
 
@@ -62,21 +61,25 @@ change(struct cli *cli, const char *pet_id, const struct cli_bytes *file)
 static bool
 file_load(const struct cli *cli, const char *path, struct cli_bytes *ret_file)
 {
-    if (!cli_input(cli, path, FILE_SIZE_MAX, ret_file)) {
+    struct stat info;
+
+    if (strcmp(path, "-") != 0 && stat(path, &info) == 0 &&
+        info.st_size > SENT_SIZE_MAX) {
+        (void)cli_fail(cli,
+                       "%s: the picture has %zu bytes; the limit is %u. The "
+                       "staff's page scales photos down",
+                       path, (size_t)info.st_size, PICTURE_SIZE_MAX);
+        return false;
+    }
+    if (!cli_input(cli, path, SENT_SIZE_MAX, ret_file)) {
         return false;
     }
     if (ret_file->size == 0) {
         (void)cli_fail(cli, "%s: is empty", path);
-    } else if (ret_file->size > SENT_SIZE_MAX) {
-        (void)cli_fail(cli,
-                       "%s: the picture has %zu bytes; the limit is %u. The "
-                       "staff's page scales photos down",
-                       path, ret_file->size, PICTURE_SIZE_MAX);
-    } else {
-        return true;
+        free(ret_file->data);
+        return false;
     }
-    free(ret_file->data);
-    return false;
+    return true;
 }
 
 static int

@@ -44,46 +44,61 @@ id_read(const char *text, char ret_id[SPANS_ID_SIZE])
     return true;
 }
 
-#define UTF16_PIECE (1u << 20)
+#define PIECE_SIZE 16384u
+#define LOG_SIZE_MAX (UINT64_C(1) << 30) /* after decompression */
 
-/* Read the rest of a log in UTF-16, whose first `size` bytes are at `first`, and
- * add it. Returns NULL, or what went wrong. */
+/* Add a piece of a log in UTF-16. `bytes` has room for one more unit, in case the
+ * piece ends inside a character. Returns NULL, or what went wrong. */
 static const char *
-utf16_add(struct spans *spans, gzFile file, const char *first, size_t size)
+utf16_add(struct spans *spans, gzFile file, const char *utf16,
+          unsigned char bytes[PIECE_SIZE + 2], size_t size)
 {
-    const char *problem = "out of memory";
-    char *bytes = malloc(size);
-    char *text;
+    size_t high = PIECE_SIZE - (strcmp(utf16, "UTF-16LE") == 0 ? 1 : 2);
+    char text[RPCRT__DECODED_SIZE(PIECE_SIZE + 2)];
+    const char *problem;
 
-    if (bytes == NULL) {
-        return problem;
-    }
-    memcpy(bytes, first, size);
-    for (int n = 1; n > 0; size += n > 0 ? (size_t)n : 0) {
-        char *grown = realloc(bytes, size + UTF16_PIECE);
-
-        if (grown == NULL) {
-            free(bytes);
-            return problem;
-        }
-        bytes = grown;
-        n = gzread(file, bytes + size, UTF16_PIECE);
-        if (n < 0) {
-            free(bytes);
-            return "can't be read to its end";
-        }
+    if (size == PIECE_SIZE && (bytes[high] & 0xfc) == 0xd8 &&
+        gzread(file, bytes + size, 2) == 2) {
+        size += 2;
     }
     size -= size % 2; /* a log may be cut anywhere */
-    text = malloc(RPCRT__DECODED_SIZE(size));
-    if (text != NULL) {
-        problem = rpcrt__utf16_decode(rpcrt__utf16_name(first, 2), bytes, &size,
-                                      text);
-    }
+    problem = rpcrt__utf16_decode(utf16, bytes, &size, text);
     if (problem == NULL) {
         spans_log_add(spans, text, size);
     }
-    free(text);
-    free(bytes);
+    return problem;
+}
+
+/* Add all of a log. Returns NULL, or what went wrong. */
+static const char *
+log_add(struct spans *spans, gzFile file)
+{
+    unsigned char bytes[PIECE_SIZE + 2];
+    const char *problem = NULL;
+    const char *utf16 = NULL;
+    uint64_t total = 0;
+    int size = 0;
+
+    while (problem == NULL && !spans->no_memory &&
+           (size = gzread(file, bytes, PIECE_SIZE)) > 0) {
+        utf16 = total == 0 ? rpcrt__utf16_name(bytes, (size_t)size) : utf16;
+        total += (uint64_t)size;
+        if (total > LOG_SIZE_MAX) {
+            problem = "too large: the limit is 1 GiB; pick its spans with "
+                      "grep start_us";
+        } else if (utf16 != NULL) {
+            problem = utf16_add(spans, file, utf16, bytes, (size_t)size);
+        } else {
+            spans_log_add(spans, bytes, (size_t)size);
+        }
+    }
+    if (size < 0) {
+        const char *why = strerror(errno);
+        int error;
+
+        (void)gzerror(file, &error);
+        return error == Z_ERRNO ? why : "can't be decompressed";
+    }
     return problem;
 }
 
@@ -94,39 +109,21 @@ log_read(const struct cli *cli, struct spans *spans, const char *path)
 {
     gzFile file = strcmp(path, "-") == 0 ? gzdopen(dup(STDIN_FILENO), "rb")
                                          : gzopen(path, "rb");
-    char bytes[16384];
-    int exit_code = 0;
-    int size = 0;
-    int error;
+    const char *problem;
 
     if (file == NULL) {
         return cli_fail(cli, "%s: %s", path, strerror(errno));
     }
     spans_log_begin(spans, path);
-    size = gzread(file, bytes, sizeof bytes);
-    if (size > 0 && rpcrt__utf16_name(bytes, (size_t)size) != NULL) {
-        const char *problem = utf16_add(spans, file, bytes, (size_t)size);
-
-        exit_code =
-            problem == NULL ? 0 : cli_fail(cli, "%s: %s", path, problem);
-        size = 0;
-    }
-    while (!spans->no_memory && size > 0) {
-        spans_log_add(spans, bytes, (size_t)size);
-        size = gzread(file, bytes, sizeof bytes);
-    }
-    if (size < 0) {
-        const char *why = strerror(errno);
-
-        (void)gzerror(file, &error);
-        exit_code = cli_fail(cli, "%s: %s", path,
-                             error == Z_ERRNO ? why : "can't be decompressed");
-    }
+    problem = log_add(spans, file);
     spans_log_end(spans);
     (void)gzclose(file);
-    return exit_code == 0 && spans->no_memory
+    if (problem != NULL) {
+        return cli_fail(cli, "%s: %s", path, problem);
+    }
+    return spans->no_memory
                ? cli_fail(cli, "out of memory; choose a trace with --id")
-               : exit_code;
+               : 0;
 }
 
 /* -- choosing -------------------------------------------------------------- */
@@ -382,7 +379,7 @@ static const char help[] =
     "is in two logs is drawn once. A span is labelled with the line's\n"
     "\"program\", or otherwise with the journal's or the file's name. All "
     "spans\n"
-    "are held in memory, unless you use --id.\n\n"
+    "are held in memory, unless you use --id. A log may have 1 GiB.\n\n"
     "A span whose parent is in none of the logs is drawn without "
     "indentation.\n\n"
     "Clocks may be skewed. If a span begins before its parent, or ends after\n"

@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
+#define FILE_SIZE_MAX (1u << 20)
+
 /* -- blanks ---------------------------------------------------------------- */
 
 size_t
@@ -81,6 +83,21 @@ line_add(struct rpcrt__lines *lines, const char *bytes, size_t n,
     return true;
 }
 
+/* Read up to `size` bytes, and return how many. Returns 0 beyond the file's limit,
+ * which sets `lines->problem`. */
+static size_t
+bytes_read(struct rpcrt__lines *lines, void *ret_bytes, size_t size)
+{
+    size_t n = fread(ret_bytes, 1, size, lines->file);
+
+    lines->size += n;
+    if (lines->size > FILE_SIZE_MAX) {
+        lines->problem = "the file is too large: the limit is 1 MiB";
+        return 0;
+    }
+    return n;
+}
+
 /* Read the next byte of UTF-8, or convert the next character of UTF-16. Returns
  * its size, or 0 at the end of the file or after an error. */
 static size_t
@@ -91,15 +108,15 @@ character_read(struct rpcrt__lines *lines,
     size_t n;
 
     if (lines->utf16 == NULL) {
-        return fread(ret_bytes, 1, 1, lines->file);
+        return bytes_read(lines, ret_bytes, 1);
     }
-    n = fread(units, 1, 2, lines->file);
+    n = bytes_read(lines, units, 2);
     /* A high surrogate is the first of two units. */
     if (n == 2 &&
         (units[strcmp(lines->utf16, "UTF-16LE") == 0] & 0xfc) == 0xd8) {
-        n += fread(units + 2, 1, 2, lines->file);
+        n += bytes_read(lines, units + 2, 2);
     }
-    if (n > 0) {
+    if (n > 0 && lines->problem == NULL) {
         lines->problem =
             rpcrt__utf16_decode(lines->utf16, units, &n, ret_bytes);
     }

@@ -3,7 +3,7 @@
  * server lists. A line ends with LF, CRLF, CR or the end of the file. decode.h
  * lists the encodings. A "blank" is ASCII white space, or one of the Unicode
  * spaces and invisible marks that get pasted from web pages and word
- * processors.
+ * processors. A file may have 1 MiB.
  */
 #ifndef RPCRT_TEXT_LINES_H
 #define RPCRT_TEXT_LINES_H
@@ -24,12 +24,13 @@ struct rpcrt__lines {
     const char *problem; /* why reading failed; NULL at a normal end */
     char too_long[48];   /* buffer for the "line too long" `problem` */
     const char *utf16;   /* see rpcrt__utf16_name() */
+    size_t size;         /* the bytes read so far */
     bool after_cr;
 };
 
 /* Read the next line, without its line ending. Returns false at the end of the
- * file, or if the line is unreadable or too long. After an error,
- * `lines->problem` has the reason and `lines->number` the line. */
+ * file, if the line is unreadable or too long, or if the file is too large. After
+ * an error, `lines->problem` has the reason and `lines->number` the line. */
 bool rpcrt__lines_next(struct rpcrt__lines *lines, char *ret_line, size_t size);
 
 /* Return the size in bytes of the blank at the start of `text`, or 0 if there

@@ -88,6 +88,37 @@ Test(rpcctl_trace, reads_a_log_in_utf16, .timeout = 60)
     EXPECT_IN(desk.result.err, "not valid UTF-16");
 }
 
+Test(rpcctl_trace, reads_a_character_in_utf16_that_spans_two_pieces,
+     .timeout = 60)
+{
+    char path[160];
+    FILE *file;
+
+    DESK(desk, NULL);
+    desk_write(&desk, "shop.log", "", path);
+    file = fopen(path, "we");
+    cr_assert_not_null(file);
+    /* After the mark, each multiple of four bytes is inside a surrogate pair. */
+    (void)fputs("\xff\xfe", file);
+    for (size_t i = 0; i < 10000; i++) {
+        (void)fputs("\x3d\xd8\x08\xdc", file);
+    }
+    for (size_t i = 0; i <= strlen(shop); i++) {
+        (void)fputc(i == 0 ? '\n' : shop[i - 1], file);
+        (void)fputc(0, file);
+    }
+    cr_assert_eq(fclose(file), 0);
+    EXPECT_EXIT(&desk, 0, TRACE(&desk, "", path));
+    EXPECT_IN(desk.result.out, "shop Checkout");
+}
+
+Test(rpcctl_trace, refuses_an_endless_log, .timeout = 300)
+{
+    DESK(desk, NULL);
+    EXPECT_EXIT(&desk, 1, TRACE(&desk, "", "/dev/zero"));
+    EXPECT_IN(desk.result.err, "too large: the limit is 1 GiB");
+}
+
 Test(rpcctl_trace, lists_and_chooses_traces, .timeout = 60)
 {
     static const char *const choices[][3] = {

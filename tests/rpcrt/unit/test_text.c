@@ -71,6 +71,26 @@ lines_of(const char *bytes, size_t size, struct rpcrt__lines *ret_lines)
     return strcat(all, ret_lines->problem == NULL ? "" : ret_lines->problem);
 }
 
+Test(text, has_lines_up_to_a_mebibyte)
+{
+    static char bytes[(1u << 20) + 1];
+
+    memset(bytes, '\n', sizeof bytes);
+    for (size_t size = sizeof bytes - 1; size <= sizeof bytes; size++) {
+        struct rpcrt__lines lines = {.file = fmemopen(bytes, size, "r")};
+        size_t n = 0;
+        char line[9];
+
+        cr_assert_not_null(lines.file);
+        while (rpcrt__lines_next(&lines, line, sizeof line)) {
+            n++;
+        }
+        (void)fclose(lines.file);
+        cr_expect_eq(n, 1u << 20);
+        cr_expect_eq(lines.problem != NULL, size == sizeof bytes);
+    }
+}
+
 Test(text, has_lines_however_they_end)
 {
     static const struct {
