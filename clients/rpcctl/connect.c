@@ -9,6 +9,8 @@
 #include <unistd.h>
 
 #define EXIT_INTERRUPTED 130
+/* The most message types that are searched for a sensitive field. */
+#define TYPES_MAX 4096u
 
 /* -- calls ----------------------------------------------------------------- */
 
@@ -31,6 +33,8 @@ rpcctl_call_new(struct cli *cli, struct rpcrt_call **ret_call)
 bool
 rpcctl_connect(struct cli *cli, int *ret_exit)
 {
+    static bool has_warned;
+
     if (cli->channel != NULL) {
         return true;
     }
@@ -53,8 +57,73 @@ rpcctl_connect(struct cli *cli, int *ret_exit)
         *ret_exit = CLI_EXIT_USAGE;
         return false;
     }
-    rpcctl_metadata_warn(cli);
+    if (!has_warned) {
+        rpcctl_metadata_warn(cli);
+        has_warned = true;
+    }
     return true;
+}
+
+static bool
+has_sensitive_field(const struct rpcrt_types *types,
+                    const ProtobufCMessageDescriptor *message)
+{
+    const struct rpcrt_file *file = rpcrt_types_file_of(types, message->name);
+
+    for (size_t i = 0; file != nullptr && i < file->n_sensitive; i++) {
+        if (file->sensitive[i].message == message) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return true if the request's type has a sensitive field at any depth, or has too
+ * many types to tell. */
+static bool
+takes_secret(const struct rpcctl_method *target)
+{
+    const ProtobufCMessageDescriptor *types[TYPES_MAX] = {
+        target->method->request};
+    size_t n = 1;
+
+    for (size_t at = 0; at < n; at++) {
+        if (has_sensitive_field(target->types, types[at])) {
+            return true;
+        }
+        for (unsigned i = 0; i < types[at]->n_fields; i++) {
+            const ProtobufCFieldDescriptor *field = &types[at]->fields[i];
+            size_t known = 0;
+
+            if (field->type != PROTOBUF_C_TYPE_MESSAGE ||
+                field->descriptor == nullptr) {
+                continue;
+            }
+            while (known < n && types[known] != field->descriptor) {
+                known++;
+            }
+            if (known == TYPES_MAX) {
+                return true;
+            }
+            if (known == n) {
+                types[n++] = field->descriptor;
+            }
+        }
+    }
+    return false;
+}
+
+bool
+rpcctl_connect_for(struct cli *cli, const struct rpcctl_method *target,
+                   int *ret_exit)
+{
+    /* The channel that fetched the types may lead anywhere in plain text. */
+    if (!cli->insecure_plaintext && !cli_has_secrets(cli) &&
+        takes_secret(target)) {
+        cli->sends_secrets = true;
+        cli_disconnect(cli);
+    }
+    return rpcctl_connect(cli, ret_exit);
 }
 
 /* -- Ctrl-C ---------------------------------------------------------------- */

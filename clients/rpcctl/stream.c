@@ -260,7 +260,7 @@ rpcctl_stream(struct cli *cli, const struct rpcctl_method *target,
         (target->method->flags & RPCRT_METHOD_CLIENT_STREAMING) != 0;
     int exit_code = CLI_EXIT_FAILED;
 
-    if (!rpcctl_connect(cli, &exit_code)) {
+    if (!rpcctl_connect_for(cli, target, &exit_code)) {
         return exit_code;
     }
     rpcrt_call_set_timeout(cli->call, (uint32_t)rpcctl_common.deadline_ms);

@@ -6,6 +6,7 @@
 #include "common/peer.h"
 #include "common/record.pb-c.h"
 #include "common/reloadables.h"
+#include "common/strict.h"
 
 #include <rpcrt/auth.h>
 #include <sodium.h>
@@ -88,6 +89,8 @@ system_new(struct common_actors *actors,
         .lease_ms = options->lease_ms,
         .log = options->log,
         .log_arg = options->log_arg,
+        .plaintext_here =
+            !options->allows_plaintext && common_plaintext_is_refused(),
     };
     const struct rpcrt_server_interceptor guard =
         rpcrt_auth_server(&actors->auth);

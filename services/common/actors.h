@@ -24,6 +24,8 @@ struct common_actors_options {
                            if there are none. */
     const struct rpcrt_tls *tls; /* The certificates for listening and
                                     connecting to peers over tls+tcp://. */
+    bool allows_plaintext;       /* to other machines, even without
+                              --insecure-plaintext */
     uint32_t lease_ms;           /* see rpcrt_actors_options */
     /* Callback that registers the actor types. It gets `arg`. */
     enum rpcrt_code (*host)(void *arg, struct rpcrt_actors *actors);

@@ -1,7 +1,7 @@
 /*
  * Refuses insecure settings, such as world-readable secrets or ports that anyone
  * can reach, at the start and when SIGHUP reloads files. With --strict=false they
- * are only warnings.
+ * are only warnings, except for plain text on a network.
  */
 #ifndef SERVICES_COMMON_STRICT_H
 #define SERVICES_COMMON_STRICT_H
@@ -27,8 +27,8 @@ enum rpcrt_code common_refuse_insecure(struct common_error *ret_error,
                                        const char *format, ...)
     RPCRT_PRINTF(2, 3);
 
-/* Like common_refuse_insecure(), for secrets in plain text on a network. Returns
- * OK with --insecure-plaintext. */
+/* Like common_refuse_insecure(), for plain text on a network. Returns OK only with
+ * --insecure-plaintext: --strict has no effect. */
 enum rpcrt_code common_refuse_plaintext(struct common_error *ret_error,
                                         const char *format, ...)
     RPCRT_PRINTF(2, 3);

@@ -1,6 +1,6 @@
 /*
  * The table "Strict servers" of services/operating.md, row by row: what is more open than it
- * need be. Daemons refuse it, and with --strict=false only warn.
+ * need be. Daemons refuse it, and with --strict=false only warn, except for plain text.
  */
 #include "common/strict.h"
 #include "common/tokens.h"
@@ -64,7 +64,7 @@ expect_logged(const char *text)
 }
 
 /* The daemon refuses these arguments, and with --strict=false only warns. They end
- * with room for that. If the error names --insecure-plaintext, that suffices too. */
+ * with room for that. If the error names --insecure-plaintext, only that helps. */
 static void
 expect_open(const char *variable, const char **arguments, const char *text)
 {
@@ -83,10 +83,15 @@ expect_open(const char *variable, const char **arguments, const char *text)
         cr_expect_not_null(
             strstr(result.err, "--insecure-plaintext permits it"), "%s",
             result.err);
+        arguments[n] = "--strict=false";
+        daemon_run(variable, arguments, NULL, &result);
+        cr_expect_eq(result.exit_code, 1, "%s", result.err);
+        cr_expect_not_null(strstr(result.err, text), "%s", result.err);
         arguments[n] = "--insecure-plaintext";
         cr_assert(daemon_start(&daemon, variable, arguments, &options));
         cr_expect_eq(daemon_end(&daemon, SIGTERM), 0);
         cr_expect_not(is_logged(text), "%s", lines);
+        return;
     }
     arguments[n] = "--strict=false";
     cr_assert(daemon_start(&daemon, variable, arguments, &options));
@@ -449,6 +454,11 @@ Test(strict, open_ports_for_peers)
                      "tcp://LOCALHOST:0"),
                  1);
     EXPECT_SAID("--no-auth at tcp://LOCALHOST:0");
+    cr_expect_eq(RUN("KVD", "--listen", "tcp://127.0.0.1:0", "--engine", "raft",
+                     "--data", path[2], "--no-auth", "--peer-listen",
+                     "tcp://LOCALHOST:0", "--strict=false"),
+                 1);
+    EXPECT_SAID("--insecure-plaintext permits it");
     cr_expect_eq(RUN("PAYMENTD", "--listen", "tls+tcp://127.0.0.1:0",
                      "--tls-ca", "/missing", "--kv", "ipc://nobody", "--tokens",
                      "/missing", "--secrets", "/missing", "--model", "actors",
@@ -497,7 +507,20 @@ Test(strict, secrets_that_a_tool_would_send_in_plain_text)
                   0);
     EXPECT_SAID(refusal);
 
-    /* These send no secret, or may. */
+    cr_expect_neq(RUN("RPCCTL", far, "call", "Load", "key=secret"), 0);
+    EXPECT_SAID(refusal);
+    cr_expect_neq(RUN("RPCCTL", far, "load", "Load", "key=secret"), 0);
+    EXPECT_SAID(refusal);
+
+    /* These send no secret, or may. The store then asks for a token. */
+    (void)RUN("RPCCTL", far, "call", "Put", "key=a");
+    EXPECT_SAID("UNAUTHENTICATED");
+    (void)RUN("RPCCTL", far, "--insecure-plaintext", "call", "Load",
+              "key=secret");
+    EXPECT_SAID("UNAUTHENTICATED");
+    (void)RUN("RPCCTL", kvd.address, "call", "Load", "key=secret");
+    EXPECT_SAID("UNAUTHENTICATED");
+    cr_expect_eq(RUN("RPCCTL", far, "describe", "Load"), 0, "%s", result.err);
     (void)RUN("PETCTL", "--address", far, "list");
     cr_expect_null(strstr(result.err, refusal), "%s", result.err);
     (void)RUN("PETCTL", "--address", far, "export");

@@ -104,6 +104,11 @@ class Snapshot(Case):
             for command in ["kvctl", "snapshot", "status"], ["kvd", "--engine", "memory", "--no-auth", "--listen", "ipc://never", "--restore"]:
                 self.check(run(*command, "both"), 1, b"binary data follows the snapshot")
 
+    def test_the_text_after_it_has_a_limit(self):
+        pathlib.Path("wordy").write_bytes(run("kvctl", "snapshot", "stdout").stdout + b"y" * ((16 << 20) + 1))
+        for command in ["kvctl", "snapshot", "status"], ["kvd", "--engine", "memory", "--no-auth", "--listen", "ipc://never", "--restore"]:
+            self.check(run(*command, "wordy"), 1, b"more than 16 MiB of text")
+
     def test_a_refusal_keeps_the_earlier_backup(self):
         token, line = run("kvctl", "token", "new", "app").stdout.splitlines()  # not an operator's
         for name, text in ("token", token), ("tokens", line):
@@ -171,6 +176,20 @@ class Shop(Case):
         self.check(login)
         self.check(run("petctl", "--session-file", "stdin", "cart", input=login.stdout))
         self.check(run("petctl", "--session-file", "stdin", "logout", input=login.stdout))
+
+    def test_a_session_in_a_pipe_goes_only_to_its_shop(self):
+        session = self.login("stdout").stdout
+        elsewhere = "petctl", "--address", "ipc://./petstored", "--session-file", "stdin", "cart"
+        self.check(run(*elsewhere, input=session), 1, b"the session is from ipc://petstored")
+        token = session.splitlines(keepends=True)[0]
+        self.check(run(*elsewhere, input=token + b"x" * 2000), 1, b"the line has more than")
+        self.check(run(*elsewhere, input=token))
+
+    def test_a_large_picture_is_not_read(self):
+        with open("photo", "wb") as file:
+            file.truncate(1 << 30)
+        self.check(run("petctl", "picture", "cat", "photo"), 1, b"has 1073741824 bytes; the limit is 1048576")
+        self.check(run("petctl", "picture", "cat", "/dev/zero"), 1, b"too large: the limit is 3145728 bytes")
 
     def test_a_full_disk_is_reported(self):
         self.check(self.login("full"), 1, b"No space left")

@@ -153,7 +153,8 @@ links_check(const char *directory, struct common_error *ret_error)
                : common_refuse_insecure(
                      ret_error,
                      "%s: every user of this machine can write to this data "
-                     "directory; run chmod o-w on it",
+                     "directory; run chmod o-w on it, or point --data at a "
+                     "new subfolder",
                      directory);
 }
 

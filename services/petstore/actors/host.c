@@ -157,6 +157,7 @@ shop_actors_start(const struct shop_actors_options *options,
         .kv = options->kv,
         .listen = options->listen,
         .tls = options->tls,
+        .allows_plaintext = !options->plaintext_here,
         .lease_ms = service->options.rescue_after_ms < LEASE_MS_MIN
                         ? LEASE_MS_MIN
                         : (uint32_t)service->options.rescue_after_ms,

@@ -17,8 +17,7 @@ struct shop_actors_options {
                                      is set */
     const struct common_link *kv;
     const struct common_link *payment;
-    bool plaintext_here; /* allow plaintext only to a payment service on
-                                    this machine */
+    bool plaintext_here; /* false with --payment-insecure-plaintext */
     const char *listen;  /* the address at which other processes connect */
     const struct rpcrt_tls *tls; /* TLS settings for connections between the
                                     processes */

@@ -27,6 +27,7 @@ Test(operators, are_told_that_nobody_would_find_a_member, .timeout = 60)
                                      "--peer-listen",
                                      "tcp://0.0.0.0:0",
                                      "--strict=false",
+                                     "--insecure-plaintext",
                                      NULL};
     struct daemon_result result;
 
