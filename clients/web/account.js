@@ -200,6 +200,22 @@ export function loginScreen(query) {
   if (!fresh) name.addEventListener("input", () => password.value && complain(one(form, "#password-error", HTMLElement), "", password));
   const gone = leaving();
   let busy = false;
+  /** The names and passwords whose Register call may have succeeded. @type {Set<string>} */
+  const sent = new Set();
+
+  /** Create the account. A repeat counts as a success, as the name is then taken by this user. @param {string} user @param {string} secret */
+  async function register(user, secret) {
+    const key = `${user} ${secret}`, isRepeat = sent.has(key);
+    sent.add(key);
+    try {
+      await call("Register", { user, password: secret });
+    } catch (error) {
+      const isTaken = error instanceof CallError && error.reason === "USER_EXISTS";
+      if (isTaken && !isRepeat) sent.delete(key);
+      if (!isTaken || !isRepeat) throw error;
+    }
+  }
+
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
     if (busy) return;
@@ -212,12 +228,14 @@ export function loginScreen(query) {
     if (userFault || passwordFault) return;
     busy = true;
     button.ariaBusy = "true";
+    const secret = password.value;
     try {
-      if (fresh) await call("Register", { user, password: password.value });
+      if (fresh) await register(user, secret);
       // A screen opened during the login was built for a visitor, so it is shown again.
-      await enter(user, password.value, () => (gone() ? location.search : next));
+      await enter(user, secret, () => (gone() ? location.search : next));
     } catch (error) {
-      refuse(form, ...refusalOf(error));
+      const isOthers = fresh && error instanceof CallError && error.reason === "LOGIN_REFUSED";
+      refuse(form, ...(isOthers ? REFUSALS.USER_EXISTS : refusalOf(error)));
     } finally {
       busy = false;
       button.ariaBusy = null;

@@ -2,14 +2,18 @@
 // merged into the cart that the shop keeps for each customer.
 //
 // Pets leave the cart only through settle(), which notes those that the customer has lost. It compares
-// with the browser's copy, so it misses a pet that staff removed while the customer was logged out.
+// with the browser's copy. The shop also lists the pets that staff have removed, which that copy lacks
+// after a logout or on another device.
 import { call, CallError, isFull } from "./api.js";
 import { clickLatest, NO_CLICK } from "./clicks.js";
 
 /** @typedef {import("./api.js").Pet} Pet */
 /** @typedef {import("./api.js").Cart} Cart */
 /** The name is stored because the shop forgets a removed pet. @typedef {{id: string, name: string}} Chosen */
-/** `reason` is the shop's, such as "CART_FULL", or else "STORE_FULL". @typedef {Chosen & {reason?: string}} Lost */
+/**
+ * `reason` is the shop's, such as "CART_FULL", or else "STORE_FULL". `status` is the pet's when it was last read.
+ * @typedef {Chosen & {reason?: string, status?: string}} Lost
+ */
 
 const PLACE = "pet-shop-cart";
 /** The shop's limit on pets in a cart. */
@@ -76,6 +80,9 @@ const petFind = (petId, click) => call("GetPet", { petId }, click).then(({ pet }
   if (error.code !== "not_found" && error.code !== "invalid_argument") throw error;
 });
 
+/** Add pets to the lost ones. @param {Lost[]} pets */
+const lose = (pets) => keep({ lost: joined(kept.lost, pets) });
+
 /**
  * Replace the cart's pets with `pets`, and note each one that is missing and was lost. The shop drops a pet
  * unasked only if staff removed it. Any other went into the customer's order, or was removed on another device.
@@ -86,8 +93,10 @@ const petFind = (petId, click) => call("GetPet", { petId }, click).then(({ pet }
  */
 async function settle(pets, reasons, more, added = []) {
   const mine = left, missing = without(joined(kept.pets, added), pets);
-  const found = await Promise.all(missing.map(async ({ id, name }) =>
-    ({ id, name, reason: reasons.get(id) ?? (await petFind(id, NO_CLICK) ? "" : "PET_UNKNOWN") })));
+  const found = await Promise.all(missing.map(async ({ id, name }) => {
+    const reason = reasons.get(id), pet = reason === undefined || reason === "PET_NOT_AVAILABLE" ? await petFind(id, NO_CLICK) : undefined;
+    return { id, name, reason: reason ?? (pet ? "" : "PET_UNKNOWN"), status: pet?.status };
+  }));
   if (mine !== left) return;
   const lost = found.filter(({ reason }) => reason);
   for (const id of [...reasons.keys(), ...lost.map((pet) => pet.id)]) unsent.delete(id);
@@ -112,15 +121,25 @@ function refusal(error) {
  */
 function take(method, request, click = clickLatest(), back = []) {
   const mine = left, done = last.then(async () => {
-    /** Call the shop, unless the session has ended. @param {string} name @param {object} fields */
-    const send = async (name, fields) => (mine === left ? call(name, fields, click) : {});
+    /**
+     * Call the shop, unless the session has ended. Note removed pets at once, as the next reply may lack them.
+     * @param {string} verb @param {{petId?: string}} fields @returns {Promise<Cart>}
+     */
+    const send = async (verb, fields) => {
+      /** @type {Cart} */
+      const cart = (mine === left && (await call(verb, fields, click)).cart) || {};
+      const removed = (cart.removedPets ?? []).filter(({ id }) => verb !== "RemoveFromCart" || id !== fields.petId);
+      if (mine === left) lose(removed.map(({ id, name }) => ({ id, name: name || (kept.pets.find((pet) => pet.id === id)?.name ?? ""), reason: "PET_UNKNOWN" })));
+      return cart;
+    };
     const reasons = new Map(method === "RemoveFromCart" ? [[request.petId ?? "", ""]] : []);
     const added = [kept.merging ? kept.pets : [], [...unsent.values()], back].reduce(joined).filter(({ id }) => !reasons.has(id));
     for (const petId of kept.merging ? kept.dropped : []) await send("RemoveFromCart", { petId }).catch(refusal);
     for (const { id } of added) reasons.set(id, await send("AddToCart", { petId: id }).then(() => "", refusal));
-    /** @type {Cart} */
-    const cart = (await send(method, request)).cart ?? {};
+    const cart = await send(method, request), petId = cart.removedPets?.[0]?.id;
     if (mine === left) await settle(cart.pets ?? [], reasons, { dropped: [], merging: false }, added);
+    // Clear the shop's list, or a dismissed notice would come back. If this fails, the next call tries again.
+    if (petId) await send("RemoveFromCart", { petId }).catch(() => {});
     if (mine !== left) return {}; // the next visitor must not see this cart
     if (method !== "GetCart" || added.length) tabs.postMessage("");
     return cart;
@@ -154,9 +173,17 @@ export const isGone = (pet) => !pet.reason?.endsWith("_FULL");
 /** Forget that a pet was unavailable, because a screen offers it. @param {Chosen} pet */
 export const cartOffered = (pet) => cartLostForget(kept.lost.filter((lost) => lost.id === pet.id && isGone(lost)));
 
-/** @param {Chosen} pet @param {string} [reason] why the pet is lost; omit it if the customer removes the pet */
-export async function cartRemove({ id, name }, reason) {
-  if (reason) keep({ lost: joined(kept.lost, [{ id, name, reason }]) }); // first, as a reload or another tab may precede the reply
+/** Read the status of lost pets again, as a reservation may end and a sale may be refunded. @param {Lost[]} pets */
+export async function cartLostCheck(pets) {
+  await Promise.allSettled(pets.filter(isGone).map(async ({ id }) => {
+    const status = (await petFind(id, NO_CLICK))?.status;
+    keep({ lost: kept.lost.map((pet) => (pet.id === id ? { ...pet, status } : pet)) });
+  }));
+}
+
+/** @param {Chosen & {status?: string}} pet @param {string} [reason] why the pet is lost; omit it if the customer removes the pet */
+export async function cartRemove({ id, name, status }, reason) {
+  if (reason) lose([{ id, name, reason, status }]); // first, as a reload or another tab may precede the reply
   if (shared) await take("RemoveFromCart", { petId: id });
   else await settle(kept.pets.filter((pet) => pet.id !== id), new Map([[id, ""]]), { dropped: [...kept.dropped, id] });
 }

@@ -49,8 +49,8 @@ function takes(button, pet, draw) {
     } catch (error) {
       const reason = error instanceof CallError ? error.reason : "";
       say(reason === "CART_FULL" ? "Your cart is full: it holds up to 16 pets."
-        : reason === "PET_NOT_AVAILABLE" || reason === "PET_UNKNOWN" ? `Sorry, ${isolated(pet.name)} is no longer available.`
-          : failureText(error));
+        : reason === "PET_NOT_AVAILABLE" ? `Sorry, ${isolated(pet.name)} has been reserved or sold.`
+          : reason === "PET_UNKNOWN" ? `Sorry, ${isolated(pet.name)} is no longer available.` : failureText(error));
     }
     button.ariaBusy = null;
   });
@@ -102,15 +102,15 @@ function card(pet) {
 /** The shop's currency. Listed pets have it too, which saves a call. */
 let currency = "EUR", isCurrencyKnown = false;
 
-/** Validate the price filter, and return [min, max] in minor units. 0 means no bound. @param {HTMLFormElement} form */
+/** Validate the price filter, and return [min, max] in minor units. @param {HTMLFormElement} form */
 function prices(form) {
   const inputs = ["min", "max"].map((name) => one(form, `[name=${name}]`, HTMLInputElement));
   const texts = inputs.map(({ value }) => value);
   const faults = texts.map((value) => (value.trim() ? amountFault(value, currency) : ""));
   complain(one(form, "#price-error", HTMLElement), faults.find(Boolean) ?? "");
   inputs.forEach((input, i) => input.setAttribute("aria-invalid", String(Boolean(faults[i]))));
-  const [min = 0, max = 0] = texts.map((value) => Math.min(minorOf(value, currency) || 0, PRICE_MAX));
-  return max && min > max ? [max, min] : [min, max];
+  const [min = 0, max = PRICE_MAX] = texts.map((value, i) => (value.trim() && !faults[i] ? Math.min(minorOf(value, currency), PRICE_MAX) : undefined));
+  return min > max ? [max, min] : [min, max];
 }
 
 /** @param {HTMLFormElement} form @param {URLSearchParams} query */
@@ -179,6 +179,7 @@ const START = { pageToken: "", taken: false, end: false };
  */
 async function follow({ request, free }, from, wanted, soldCalls, over) {
   const next = { ...from };
+  next.end ||= request.priceMax === "0"; // no pet is free, and the shop would take 0 as no bound
   /** @type {Pet[]} */
   const pets = [];
   while (!next.end && (pets.length < wanted - PAGE_SIZE / 2 || !next.pageToken)) { // an empty page need not be the last

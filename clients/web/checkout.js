@@ -4,10 +4,10 @@ import { call, failureText, isFull, sessionOf } from "./api.js";
 import { cardFields, DECLINES } from "./card.js";
 import { cartHas, cartLost, cartLostForget, cartPutBack, cartRead, cartRemove, cartSize } from "./cart.js";
 import { endedUnseen, findingOut } from "./finding.js";
-import { againButton, cancelledWhy, keptFor, petsOf } from "./orders.js";
+import { againButton, cancelledWhy, giveUpButton, keptFor, petsOf } from "./orders.js";
 import { amount, complain, copy, element, icon, names, one, put, say, sum, write } from "./page.js";
 import { pay } from "./purchase.js";
-import { isBeingPaid, MONEY_BACK, recentAttempt, recentDraw, recentFollow, recentNews, recentOrder, recentOrderOf, recentRead, recentSeen } from "./recent.js";
+import { isBeingPaid, MONEY_BACK, recentAttempt, recentDraw, recentFollow, recentNews, recentOrder, recentOrderOf, recentRead, recentSeen, recentSent } from "./recent.js";
 import { address, go, leaving } from "./routes.js";
 import { trouble } from "./waiting.js";
 
@@ -22,7 +22,7 @@ const NUMBERS = ["No", "One", "Two", "Three", "Four", "Five", "Six", "Seven", "E
  * @typedef {object} Wish
  * @property {Bought[]} pets
  * @property {Money} [total]
- * @property {Order} [order]  an existing order, whose pets can't be removed
+ * @property {Order} [order]  an existing order, whose pets can't change
  */
 
 /** Fetch the order `id`, or if `id` is "" the cart's available pets. @param {string} id @returns {Promise<Wish>} */
@@ -38,13 +38,28 @@ async function wanted(id) {
   return { total: cart.total, pets: (cart.pets ?? []).filter((pet) => pet.status === "AVAILABLE") };
 }
 
-/** Build the button that removes a pet from the cart. @param {Bought} pet */
-function dropButton(pet) {
-  const button = element("button", { className: "plain", value: pet.id, ariaLabel: `Remove ${pet.name} from cart` }, icon("cross"));
+/**
+ * Build the button that removes a pet.
+ * @param {Bought} pet @param {"cart" | "order"} from @param {(pet: Bought) => Promise<void>} drop
+ */
+function dropButton(pet, from, drop) {
+  const button = element("button", { className: "plain", value: pet.id, ariaLabel: `Remove ${pet.name} from ${from}` }, icon("cross"));
   button.addEventListener("click", () => {
-    cartRemove(pet).catch((error) => say(failureText(error)));
+    drop(pet).catch((error) => say(failureText(error)));
   });
   return button;
+}
+
+/**
+ * Cancel an order, unless another tab or device has paid it meanwhile, as that would return its pets.
+ * @param {string} orderId @returns {Promise<boolean>} true if the order is cancelled
+ */
+async function declinedCancel(orderId) {
+  if (!/^(DECLINED|CANCEL)/.test((await call("GetOrder", { orderId })).order.state)) return false;
+  const { order } = await call("CancelOrder", { orderId });
+  recentSent(false); // for other tabs
+  await recentRead();
+  return order.state === "CANCELLED";
 }
 
 /**
@@ -108,16 +123,42 @@ export async function checkoutScreen(query) {
     const { order, pets, total } = wish, over = order?.state.startsWith("CANCEL");
     write(root, "h1", over ? `Your reservation for ${names(pets)} has ended.` : pets.length > 1 ? `${NUMBERS[pets.length]} pets are ready to go home.` : `${names(pets)} is ready to go home.`);
     const text = order && over ? `${cancelledWhy(order) || "This order is no longer open."} ${MONEY_BACK}` : notice;
-    basketFill(side, element("p", { className: "notice", role: "alert", hidden: !text }, text), sum(pets, total, order ? undefined : dropButton));
+    const hadFocus = root.contains(document.activeElement);
+    const tool = (/** @type {Bought} */ pet) => (order ? dropButton(pet, "order", () => orderDrop(order, pet)) : dropButton(pet, "cart", cartRemove));
+    basketFill(side, element("p", { className: "notice", role: "alert", hidden: !text }, text), sum(pets, total, over ? undefined : tool));
     side.ariaLabel = order ? "Your order" : "Your cart";
     if (order) {
-      side.append(over ? againButton(pets, () => refresh()) : keptFor(order));
+      side.append(...(over ? [againButton(pets, () => refresh())] : [keptFor(order), giveUpButton(order)]));
       recentSeen(order);
     }
     root.dataset.about = pets.map((pet) => pet.id).join(" ");
     recentDraw();
     if (!busy) button.textContent = `Pay ${amount(total)}`;
     button.disabled = Boolean(over);
+    const now = document.activeElement;
+    if (hadFocus && (!root.contains(now) || now?.matches(":disabled"))) one(root, "h1", HTMLElement).focus();
+  }
+
+  /**
+   * Remove a pet from a declined order. An order's pets can't change, so cancel it and put the others back into the cart.
+   * @param {Order} order @param {Bought} pet
+   */
+  async function orderDrop(order, pet) {
+    if (busy) return;
+    busy = true;
+    try {
+      if (await declinedCancel(order.id)) {
+        await cartPutBack(petsOf(order).filter(({ id }) => id !== pet.id));
+        recentSeen({ ...order, state: "CANCELLED" });
+        await refresh("", `We’ve removed ${names([pet])} and cancelled the order. You weren’t charged. Pets in your cart aren’t reserved.`);
+      } else {
+        await refresh(order.id);
+      }
+    } finally {
+      busy = false;
+      button.textContent = `Pay ${amount(wish.total)}`;
+      if (wish.order) void recentRead(); // the order may be cancelled although a call failed
+    }
   }
 
   /**

@@ -20,7 +20,7 @@ import { clicksOpen } from "./clicks.js";
 import { orderScreen, ordersScreen } from "./orders.js";
 import { complaintsOpen, element, one, put, repeatsIgnore, say, write } from "./page.js";
 import { drawnElement } from "./pets.js";
-import { recentDraw, recentOpen, recentRead } from "./recent.js";
+import { recentDraw, recentOpen, recentRead, recentRefresh } from "./recent.js";
 import { go, leave, leaving, routesOpen } from "./routes.js";
 import { answer, trouble } from "./waiting.js";
 
@@ -65,7 +65,7 @@ async function show() {
   if (gone()) return;
   put(root);
   cartChanged();
-  void recentRead();
+  recentRefresh();
   document.title = name === "catalogue" ? "The pet shop" : `${TITLES.get(name) ?? root.querySelector("h1")?.textContent ?? ""} – The pet shop`;
   for (const link of document.querySelectorAll("nav [data-screen]")) {
     if (link.getAttribute("data-screen") === name) link.setAttribute("aria-current", "page");

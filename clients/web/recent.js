@@ -3,10 +3,10 @@
 //
 // The banner is in every tab, and shows the outcome of the last order for ten minutes. It also
 // reports a purchase that ended without an order, until it is hidden or reloaded. Pets that were
-// lost from the cart stay in it until they are dismissed or offered again. An ended reservation
-// stays until it is dismissed, but only in the tabs that saw it open.
+// lost from the cart stay in it until they are dismissed or offered again, with their current
+// status. An ended reservation stays until it is dismissed, but only in the tabs that saw it open.
 import { call, sessionOf } from "./api.js";
-import { cartHas, cartLost, cartLostForget, cartRead, cartSize, isGone } from "./cart.js";
+import { cartHas, cartLost, cartLostCheck, cartLostForget, cartRead, cartSize, isGone } from "./cart.js";
 import { NO_CLICK } from "./clicks.js";
 import { serverNow } from "./connect.js";
 import { element, icon, names, one, write } from "./page.js";
@@ -21,6 +21,7 @@ export const MONEY_BACK = "Any hold or charge on your card will be undone.";
 const NEWS_MS = 10 * 60000;
 /** The polling interval while an order is open. */
 export const POLL_MS = 2000;
+const LOST_POLL_MS = 3000;
 /** The localStorage key for the time of a Checkout that has no reply yet, and perhaps no order yet. */
 const SENT = "pet-shop-paying";
 /** How long the time under SENT counts; longer than a call can take. */
@@ -129,13 +130,20 @@ function attemptLine(attempt, pets) {
 
 /** Build the line for pets that were lost from the cart. @param {import("./cart.js").Lost[]} pets */
 function lostLine(pets) {
-  const gone = pets.filter(isGone), surplus = pets.filter(({ reason }) => reason === "CART_FULL"), unsaved = pets.filter(({ reason }) => reason === "STORE_FULL");
-  /** Older pages stored no names. @param {typeof pets} some */
+  const held = pets.filter(({ status }) => status === "RESERVED"), back = pets.filter(({ status }) => status === "AVAILABLE");
+  const gone = pets.filter((pet) => isGone(pet) && !held.includes(pet) && !back.includes(pet));
+  const surplus = pets.filter(({ reason }) => reason === "CART_FULL"), unsaved = pets.filter(({ reason }) => reason === "STORE_FULL");
+  /** Older pages and carts stored no names. @param {typeof pets} some */
   const who = (some) => (some.every(({ name }) => name) ? names(some) : `${some.length} of the pets you chose`);
-  const text = [gone.length && `Sorry, ${who(gone)} ${gone.length > 1 ? "are" : "is"} no longer available.`,
+  /** @param {typeof pets} some */
+  const whoIs = (some) => `${who(some)} ${some.length > 1 ? "are" : "is"}`;
+  const text = [gone.length && `Sorry, ${whoIs(gone)} no longer available.`,
+    held.length && `Sorry, ${whoIs(held)} reserved for another order, and no longer in your cart.`,
+    back.length && `${whoIs(back)} on sale again, but no longer in your cart.`,
     surplus.length && `Your cart was full, so we couldn’t add ${who(surplus)}.`,
     unsaved.length && `We couldn’t save ${who(unsaved)} in your cart. Please try again later.`].filter(Boolean).join(" ");
-  return element("p", {}, element("span", { role: "alert" }, text), hideButton(() => cartLostForget(pets)));
+  const links = back.map((pet) => element("a", { className: "button tiny", href: address("pet", { id: pet.id }) }, `View ${names([pet])}`));
+  return element("p", {}, element("span", { role: "alert" }, text), ...links, hideButton(() => cartLostForget(pets)));
 }
 
 /** Build an order's line in the banner: its state, and a link to the next step. @param {Order} order */
@@ -169,8 +177,10 @@ export function recentDraw() {
   const now = JSON.stringify([lost, news.map(keyOf), own]);
   if (now === drawn) return; // a redraw would lose the focus, and make screen readers speak
   drawn = now;
-  one(document, "#recent", HTMLElement).replaceChildren(...(lost.length ? [lostLine(lost)] : []),
+  const banner = one(document, "#recent", HTMLElement), hadFocus = banner.contains(document.activeElement);
+  banner.replaceChildren(...(lost.length ? [lostLine(lost)] : []),
     ...own.map(({ attempt, pets }) => attemptLine(attempt, pets)), ...news.map(line));
+  if (hadFocus) one(document, "#main", HTMLElement).focus({ preventScroll: true });
 }
 
 // -- staying up to date ------------------------------------------------------------
@@ -250,10 +260,23 @@ export function recentForget() {
   recentDraw();
 }
 
-/** Follow purchases made in other tabs, and on other devices while this one was hidden. */
+/** Read the orders and the lost pets again, for a new screen or a tab that was hidden. */
+export function recentRefresh() {
+  void recentRead();
+  void cartLostCheck(cartLost());
+}
+
+/** Poll the lost pets that are reserved or on sale, as their status may change at any moment. */
+async function lostPoll() {
+  if (!document.hidden) await cartLostCheck(cartLost().filter(({ status }) => status && status !== "SOLD"));
+  setTimeout(lostPoll, LOST_POLL_MS);
+}
+
+/** Follow purchases made in other tabs, on other devices while this one was hidden, and of lost pets. */
 export function recentOpen() {
   addEventListener("storage", (event) => event.key === SENT && void recentRead());
-  document.addEventListener("visibilitychange", () => !document.hidden && void recentRead());
+  document.addEventListener("visibilitychange", () => !document.hidden && recentRefresh());
+  setTimeout(lostPoll, LOST_POLL_MS);
 }
 
 /**

@@ -23,6 +23,8 @@ struct cart {
     struct common_record pet_record;
     struct common_record pets[SHOP_CART_MAX];
     size_t n_pets;
+    Petstore__V1__RemovedPet removed[SHOP_CART_MAX];
+    size_t n_removed;
 };
 
 void
@@ -72,8 +74,9 @@ cart_do(struct cart *cart, common_try_fn *fn)
     return code;
 }
 
-/* Read the pets that the cart `record` lists into `cart->pets`, skipping pets
- * that were removed from the shop. On failure, the error is set on the call. */
+/* Read the pets that the cart `record` lists into `cart->pets`, and note those
+ * that were removed from the shop in `cart->removed`. On failure, the error is
+ * set on the call. */
 static enum rpcrt_code
 pets_read(struct cart *cart, const Petstore__Record__Cart *record)
 {
@@ -94,6 +97,12 @@ pets_read(struct cart *cart, const Petstore__Record__Cart *record)
     for (i = 0; i < n; i++) {
         if (cart->pets[i].message != NULL) {
             cart->pets[cart->n_pets++] = cart->pets[i];
+        } else {
+            Petstore__V1__RemovedPet *pet = &cart->removed[cart->n_removed++];
+
+            petstore__v1__removed_pet__init(pet);
+            pet->id = record->pet_ids[i];
+            pet->name = record->n_pet_names == n ? record->pet_names[i] : "";
         }
     }
     return RPCRT_OK;
@@ -107,6 +116,7 @@ cart_read(struct cart *cart, bool with_pet)
     const Petstore__Record__Cart *record;
 
     cart->n_pets = 0;
+    cart->n_removed = 0;
     shop_cart_read(cart->work, cart->user.name, &cart->record);
     if (with_pet) {
         shop_pet_read(cart->work, cart->pet_id, &cart->pet_record);
@@ -133,6 +143,17 @@ cart_find(const struct cart *cart, const char *id)
     return i;
 }
 
+static bool
+cart_has_removed(const struct cart *cart, const char *id)
+{
+    size_t i = 0;
+
+    while (i < cart->n_removed && strcmp(cart->removed[i].id, id) != 0) {
+        i++;
+    }
+    return i < cart->n_removed;
+}
+
 /* Save `cart->pets` as the user's cart. Returns ABORTED if the stored cart has
  * changed since it was read. */
 static enum rpcrt_code
@@ -140,13 +161,17 @@ cart_commit(struct cart *cart)
 {
     Petstore__Record__Cart record = PETSTORE__RECORD__CART__INIT;
     const char *ids[SHOP_CART_MAX];
+    const char *names[SHOP_CART_MAX];
     size_t i;
 
     for (i = 0; i < cart->n_pets; i++) {
         ids[i] = shop_pet_of(&cart->pets[i])->id;
+        names[i] = shop_pet_of(&cart->pets[i])->name;
     }
     record.pet_ids = ids;
     record.n_pet_ids = cart->n_pets;
+    record.pet_names = names;
+    record.n_pet_names = cart->n_pets;
     if (cart->service->actors != NULL) {
         return shop_actor_change_cart(cart->service, cart->ctx, cart->user.name,
                                       shop_cart_of(&cart->record), &record);
@@ -156,6 +181,31 @@ cart_commit(struct cart *cart)
     return common_commit(cart->work) == RPCRT_OK
                ? RPCRT_OK
                : common_work_fail(cart->work, cart->ctx);
+}
+
+/* Copy `cart->removed` into the reply. Returns false if memory runs out. */
+static bool
+removed_reply(const struct cart *cart, Petstore__V1__Cart *message)
+{
+    size_t i;
+
+    if (cart->n_removed == 0) {
+        return true;
+    }
+    message->removed_pets = rpcrt_ctx_alloc(
+        cart->ctx, SHOP_CART_MAX * sizeof(*message->removed_pets));
+    if (message->removed_pets == NULL) {
+        return false;
+    }
+    for (i = 0; i < cart->n_removed; i++) {
+        message->removed_pets[i] = rpcrt_ctx_copy(cart->ctx, &cart->removed[i],
+                                                  sizeof(cart->removed[i]));
+        if (message->removed_pets[i] == NULL) {
+            return false;
+        }
+        message->n_removed_pets++;
+    }
+    return true;
 }
 
 static enum rpcrt_code
@@ -171,7 +221,7 @@ cart_reply(const struct cart *cart, Petstore__V1__Cart **ret_cart)
     petstore__v1__cart__init(message);
     message->pets =
         rpcrt_ctx_alloc(cart->ctx, SHOP_CART_MAX * sizeof(*message->pets));
-    if (message->pets == NULL) {
+    if (message->pets == NULL || !removed_reply(cart, message)) {
         return rpcrt_ctx_no_memory(cart->ctx);
     }
     for (i = 0; i < cart->n_pets; i++) {
@@ -279,7 +329,8 @@ remove_try(void *arg)
     }
     at = cart_find(cart, cart->pet_id);
     if (at == cart->n_pets) {
-        return RPCRT_OK;
+        return cart_has_removed(cart, cart->pet_id) ? cart_commit(cart)
+                                                    : RPCRT_OK;
     }
     cart->n_pets--;
     memmove(&cart->pets[at], &cart->pets[at + 1],

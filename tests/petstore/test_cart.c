@@ -1,8 +1,10 @@
 /*
- * What carts cost the store, and carts that many change. What they hold is
- * tested in tests/contract/petstore.
+ * What carts cost the store, their removed pets, and carts that many change.
+ * What else they hold is tested in tests/contract/petstore.
  */
+#include "petstore/cart.h"
 #include "tests/petstore/town.h"
+#include "tests/support/work.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -49,7 +51,7 @@ cart_remove(struct rpcrt_call *call, const char *id)
     return petstore_remove_from_cart(call, &request, &reply);
 }
 
-/* "p1 p2 = 200" */
+/* "p1 p2 = 200", or "p1 (p2:Mia) = 100" after staff have removed p2. */
 static const char *
 cart_text(struct rpcrt_call *call)
 {
@@ -63,6 +65,11 @@ cart_text(struct rpcrt_call *call)
     for (i = 0; i < reply->cart->n_pets; i++) {
         size += (size_t)snprintf(text + size, sizeof(text) - size, "%s ",
                                  reply->cart->pets[i]->id);
+    }
+    for (i = 0; i < reply->cart->n_removed_pets; i++) {
+        size += (size_t)snprintf(text + size, sizeof(text) - size, "(%s:%s) ",
+                                 reply->cart->removed_pets[i]->id,
+                                 reply->cart->removed_pets[i]->name);
     }
     cr_assert_str_eq(reply->cart->total->currency, "EUR");
     (void)snprintf(text + size, sizeof(text) - size, "= %d",
@@ -113,6 +120,46 @@ Test(cart, takes_few_requests_to_the_store, .timeout = 30)
     before = shop_requests(&scene.shop);
     cr_assert_str_eq(cart_text(scene.call), "p0 p1 = 200");
     cr_assert_eq(shop_requests(&scene.shop) - before, 3);
+}
+
+Test(cart, lists_removed_pets_until_it_changes, .timeout = 30)
+{
+    Petstore__V1__RemovePetRequest request =
+        PETSTORE__V1__REMOVE_PET_REQUEST__INIT;
+    const Petstore__V1__RemovePetReply *reply;
+    struct rpcrt_call *staff;
+
+    SCENE(scene, 2);
+    expect_ok(scene.call, cart_add(scene.call, "p0"));
+    expect_ok(scene.call, cart_add(scene.call, "p1"));
+    staff = shop_call(&scene.shop, TOWN_STAFF);
+    request.pet_id = "p0";
+    expect_ok(staff, petstore_remove_pet(staff, &request, &reply));
+    rpcrt_call_free(staff);
+    cr_assert_str_eq(cart_text(scene.call), "p1 (p0:Mia) = 100");
+    expect_ok(scene.call, cart_remove(scene.call, "p7"));
+    cr_assert_str_eq(cart_text(scene.call), "p1 (p0:Mia) = 100");
+    expect_ok(scene.call, cart_remove(scene.call, "p0"));
+    cr_assert_str_eq(cart_text(scene.call), "p1 = 100");
+}
+
+/* 0.4.0 stored only ids. */
+Test(cart, lists_removed_pets_without_names, .timeout = 30)
+{
+    Petstore__Record__Cart cart = PETSTORE__RECORD__CART__INIT;
+    const char *ids[] = {"p0", "p1"};
+    struct common_record record;
+
+    SCENE(scene, 1);
+    WORK(work, scene.shop.service.store, "test");
+    cart.pet_ids = ids;
+    cart.n_pet_ids = 2;
+    shop_cart_read(work, TOWN_CUSTOMER, &record);
+    cr_assert_eq(common_read_now(work), RPCRT_OK);
+    common_expect(work, &record);
+    common_put(work, record.key, &cart.base);
+    cr_assert_eq(common_commit(work), RPCRT_OK);
+    cr_assert_str_eq(cart_text(scene.call), "p0 (p1:) = 100");
 }
 
 /* -- many at once ---------------------------------------------------------- */

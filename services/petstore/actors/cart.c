@@ -44,6 +44,9 @@ change(struct rpcrt_actor *actor, Petstore__Record__Cart *cart,
     }
     cart->pet_ids = request->after == NULL ? NULL : request->after->pet_ids;
     cart->n_pet_ids = request->after == NULL ? 0 : request->after->n_pet_ids;
+    cart->pet_names = request->after == NULL ? NULL : request->after->pet_names;
+    cart->n_pet_names =
+        request->after == NULL ? 0 : request->after->n_pet_names;
     write_records(actor, cart);
     return RPCRT_OK;
 }
@@ -63,16 +66,21 @@ static enum rpcrt_code
 ordered(struct rpcrt_actor *actor, Petstore__Record__Cart *cart,
         const Petstore__Record__Cart *request, Petstore__Actors__Done *reply)
 {
+    bool has_names = cart->n_pet_names == cart->n_pet_ids;
     size_t n = 0;
     size_t i;
 
     (void)reply;
     for (i = 0; i < cart->n_pet_ids; i++) {
         if (!has(request, cart->pet_ids[i])) {
+            if (has_names) {
+                cart->pet_names[n] = cart->pet_names[i];
+            }
             cart->pet_ids[n++] = cart->pet_ids[i];
         }
     }
     cart->n_pet_ids = n;
+    cart->n_pet_names = has_names ? n : 0;
     write_records(actor, cart);
     return RPCRT_OK;
 }

@@ -499,7 +499,7 @@ describe("the shop", { concurrency: 3 }, () => {
     assert.ok(before.length <= 2, `${before.length} files`);
     const sizes = await Promise.all(before.map(async (request) => (await request.sizes()).responseBodySize));
     const bytes = sizes.reduce((all, size) => all + size, 0);
-    assert.ok(bytes > 20000 && bytes < 40000, `${bytes} bytes`);
+    assert.ok(bytes > 20000 && bytes < 45000, `${bytes} bytes`);
     await page.context().close();
     await call("ListPets", {});
   });

@@ -201,6 +201,110 @@ describe("a purchase belongs to the customer", { concurrency: 3 }, () => {
     await Promise.all([page.context().close(), buyer.context().close()]);
   });
 
+  test("a customer is told once of the pets that staff removed during a logout", async () => {
+    const [{ page, user, token, pet }, second, third] = await Promise.all([atTheTill("Cantucci"), addPet({ name: "Pignolo" }), addPet({ name: "Pizzella" }), addPet({ name: "Mandorlato" })]);
+    const other = (await call("Login", { user, password: PASSWORD })).token, told = banner(page).getByText(/^Sorry/);
+    for (const { id } of [second, third]) await call("AddToCart", { petId: id }, token);
+    await page.getByRole("button", { name: /^Log out/ }).click();
+    await removePet(pet.id);
+    assert.deepEqual((await call("GetCart", {}, other)).cart.removedPets, [{ id: pet.id, name: "Cantucci" }]);
+    const cleared = page.waitForResponse("**/RemoveFromCart");
+    await logIn(page, user, PASSWORD);
+    assert.equal(await told.innerText(), "Sorry, Cantucci is no longer available.");
+    await cleared;
+    await banner(page).getByRole("button", { name: "Dismiss" }).click();
+    await openCart(page);
+    await headline(page, "Two pets are ready to go home.");
+    assert.equal(await banner(page).innerText(), "");
+
+    // This login changes the cart before it reads it.
+    await page.getByRole("button", { name: /^Log out/ }).click();
+    for (const { id } of [second, third]) await removePet(id);
+    await choose(page, "Mandorlato");
+    await logIn(page, user, PASSWORD);
+    assert.equal(await told.innerText(), "Sorry, Pignolo and Pizzella are no longer available.");
+    await page.context().close();
+  });
+
+  test("the notice of a reserved pet follows its status", async () => {
+    const [{ page: buyer, token, pet }, page] = await Promise.all([atTheTill("Mustazzolo"), visitor()]);
+    await page.evaluate(HURRY);
+    await choose(page, "Mustazzolo");
+    await pay(buyer, "Declined");
+    await buyer.getByText(/^Reserved for you/).waitFor();
+    await openCart(page);
+    await banner(page).getByText("Sorry, Mustazzolo is reserved for another order, and no longer in your cart.").waitFor();
+    await buyer.getByRole("button", { name: "Cancel order" }).click();
+    await buyer.getByRole("button", { name: /^Confirm/ }).click();
+    await headline(buyer, "Your order for Mustazzolo was cancelled.");
+    await banner(page).getByText("Mustazzolo is on sale again, but no longer in your cart.").waitFor();
+    await call("AddToCart", { petId: pet.id }, token);
+    await openCart(buyer);
+    await pay(buyer, "Accepted");
+    await headline(buyer, "Mustazzolo is yours.");
+    await banner(page).getByText("Sorry, Mustazzolo is no longer available.").waitFor();
+    await call("CancelOrder", { orderId: new URL(buyer.url()).searchParams.get("id") }, token);
+    await page.reload();
+    await banner(page).getByRole("link", { name: "View Mustazzolo" }).click();
+    await page.getByRole("button", { name: "Add to cart" }).waitFor();
+    assert.equal(await banner(page).innerText(), "");
+    await Promise.all([page.context().close(), buyer.context().close()]);
+  });
+
+  test("a pet can be removed from a declined order, but not once that is paid", async () => {
+    const [{ page, token }, dear] = await Promise.all([atTheTill("Cremino"), addPet({ name: "Diplomatico" })]);
+    await call("AddToCart", { petId: dear.id }, token);
+    await page.reload();
+    await pay(page, "Insufficient funds");
+    await page.getByText(/^Reserved for you/).waitFor();
+    await check(page, "a declined order");
+    await page.getByRole("button", { name: "Remove Diplomatico from order" }).click();
+    await headline(page, "Cremino is ready to go home.");
+    assert.deepEqual(await page.locator(".error:visible, .notice:visible, #recent p").allInnerTexts(),
+      ["We’ve removed Diplomatico and cancelled the order. You weren’t charged. Pets in your cart aren’t reserved."]);
+    assert.equal((await call("GetPet", { petId: dear.id })).pet.status, "AVAILABLE");
+    await page.getByRole("button", { name: "Pay €12.00" }).click();
+    await page.getByText(/^Reserved for you/).waitFor();
+
+    const orderId = new URL(page.url()).searchParams.get("order"), card = { number: "4111111111111111", expiryMonth: 12, expiryYear: 2030 };
+    await page.route("**/GetOrder", (route) => call("Checkout", { orderId, card, idempotencyKey: "elsewhere" }, token).then(() => route.continue()), { times: 1 });
+    await page.getByRole("button", { name: "Remove Cremino from order" }).click();
+    await headline(page, "Cremino is yours.");
+    await page.context().close();
+  });
+
+  test("registering again after a lost request or reply logs in, but only to one's own account", async () => {
+    const page = await visitor(), user = `lost-${process.pid}`, taken = `taken-${process.pid}`;
+    /** @param {string} name @param {string} text */
+    const submit = async (name, text) => {
+      await page.getByLabel("Name").fill(name);
+      await page.getByRole("button", { name: "Register" }).click();
+      await page.getByText(text).waitFor();
+    };
+    await call("Register", { user: taken, password: "someone else’s" });
+    await page.goto(`${SHOP}?screen=register`);
+    await page.evaluate(HURRY);
+    await page.getByLabel("Password").fill(PASSWORD);
+    for (const [name, next] of [[taken, "This username is taken."], [user, "We can’t reach the shop."]]) {
+      await page.route("**/Register", (route) => route.fetch().then(() => route.abort()), { times: 1 });
+      await submit(name, "We can’t reach the shop.");
+      if (name === user) await page.route("**/Login", (route) => route.abort());
+      await submit(name, next);
+    }
+    await page.unroute("**/Login");
+    await submit(user, `Log out ${user}`);
+    await page.context().close();
+  });
+
+  test("a maximum price of 0 lists no pet", async () => {
+    const page = await visitor();
+    await page.getByLabel("Maximum price").fill("0");
+    await page.getByText("No pets match these filters").waitFor();
+    await page.getByLabel("Maximum price").clear();
+    await page.locator(".card").first().waitFor();
+    await page.context().close();
+  });
+
   test("pets that an expired session couldn't put back stay out of the next customer's cart", async () => {
     const { page, token } = await atTheTill("Frittella"), next = `next-${process.pid}`;
     await call("Register", { user: next, password: PASSWORD });
@@ -279,6 +383,7 @@ describe("a purchase belongs to the customer", { concurrency: 3 }, () => {
     await page.getByRole("button", { name: "Add Pastiera to cart again" }).click();
     await headline(page, "Pastiera is ready to go home.");
     assert.deepEqual(await page.locator(".error:visible, .notice:visible").allInnerTexts(), []);
+    assert.equal(await page.locator(":focus").innerText(), "Pastiera is ready to go home.");
 
     await decline();
     const other = await tab(page.context(), `?screen=order&id=${new URL(page.url()).searchParams.get("order")}`);
