@@ -15,6 +15,9 @@
 #define PACES_PER_S 100u
 #define SOON_MS 100u
 #define LATE_NS (200 * (int64_t)NS_PER_MS)
+/* The delay of spared data. It lets one side finish its writes before the other
+ * answers the first, which would look like another round trip. */
+#define SPARED_MS 25
 /* The salts for proxy_random(): the bit to corrupt, and the jitter. */
 #define SALT_BIT 0u
 #define SALT_JITTER 1u
@@ -131,6 +134,9 @@ due_of(struct proxy_flow *flow, int64_t now_ns, bool message)
     uint64_t salt = message ? SALT_JITTER : SALT_JITTER + ++flow->n_plain;
     uint64_t ms = flow->faults->latency_ms;
 
+    if (flow->spared) {
+        return now_ns + (int64_t)SPARED_MS * NS_PER_MS;
+    }
     if (flow->faults->jitter_ms > 0) {
         ms += proxy_random(&flow->position, salt, flow->faults->jitter_ms + 1);
     }

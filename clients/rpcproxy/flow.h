@@ -190,7 +190,8 @@ struct proxy_flow {
     uint64_t n_harmed; /* the number of messages that a fault has affected */
     uint64_t bytes_written;
     uint64_t messages_written;
-    bool ended; /* the input has ended */
+    bool ended;  /* the input has ended */
+    bool spared; /* new input gets a short delay in place of the latency */
 };
 
 /* Initialise a flow. `faults` and `counts` must outlive it. The faults may

@@ -120,6 +120,18 @@ side_lose(struct proxy_pair *pair, unsigned side, int64_t now_ns)
     return proxy_flow_end(&pair->flows[side], now_ns);
 }
 
+/* Count the round trips, now that `side` has sent data. Returns true if the
+ * plan spares that data. */
+static bool
+round_trip_note(struct proxy_pair *pair, unsigned side)
+{
+    const bool replying = side == PROXY_DOWN;
+
+    pair->round_trips += replying && !pair->replying;
+    pair->replying = replying;
+    return pair->round_trips - replying < pair->plan->spare_round_trips;
+}
+
 /* Read once from a side into its flow. Returns false if out of memory. */
 static bool
 side_read(struct proxy_pair *pair, unsigned side, int64_t now_ns)
@@ -133,6 +145,7 @@ side_read(struct proxy_pair *pair, unsigned side, int64_t now_ns)
     }
     n = recv(pair->sides[side].fd, data, sizeof(data), MSG_DONTWAIT);
     if (n > 0) {
+        flow->spared = round_trip_note(pair, side);
         return proxy_flow_take(flow, now_ns, data, (size_t)n);
     }
     if (n == 0) {

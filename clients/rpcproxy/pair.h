@@ -15,6 +15,9 @@
 struct proxy_plan {
     Proxy__V1__WayFaults faults[PROXY_DIRECTIONS];
     bool half_open; /* don't forward one side's close to the other side */
+    /* The latency spares this many round trips at the start of each connection,
+     * such as those of its handshake. */
+    unsigned spare_round_trips;
 };
 
 /* One socket of a pair. sides[i] is the source of flows[i], so the client is
@@ -28,8 +31,10 @@ struct proxy_side {
 
 struct proxy_pair {
     const struct proxy_plan *plan;
-    bool connecting; /* the connection to the server is still being
+    bool connecting;      /* the connection to the server is still being
                         established */
+    bool replying;        /* the server was the last to send */
+    uint64_t round_trips; /* how often the server has begun to reply */
     struct proxy_side sides[PROXY_DIRECTIONS];
     struct proxy_flow flows[PROXY_DIRECTIONS];
 };
