@@ -39,6 +39,21 @@ order_begin(struct rund_books *books, const char *order)
     books->version += books->version > 0;
 }
 
+/* Return true if a step starts a payment or a refund. Other steps also happen
+ * to earlier orders: a purchase cancels the customer's declined order. */
+static bool
+is_beginning(const struct rund_step *step)
+{
+    return strcmp(step->state, "AUTHORIZING") == 0 ||
+           strcmp(step->state, "REFUNDING") == 0;
+}
+
+bool
+rund_books_follow(const struct rund_books *books, const struct rund_step *step)
+{
+    return is_beginning(step) || strcmp(step->order, books->order) == 0;
+}
+
 void
 rund_books_on_event(struct rund *rund, const struct rund_event *event)
 {

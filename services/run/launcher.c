@@ -157,15 +157,16 @@ announces_leader(const char *line)
 
 /* Return true if the control panel should show `event`. Background calls, such
  * as the search for stalled orders, are skipped. So are the store's spans,
- * because its clients log those calls too. */
+ * because its clients log those calls too, and the steps of earlier orders. */
 static bool
-should_report(const struct rund_process *process,
+should_report(const struct rund *rund, const struct rund_process *process,
               const struct rund_event *event)
 {
     const struct rund_call *call = &event->call;
 
     return strncmp(process->name, "kvd", 3) != 0 &&
-           (event->is_step || call->parent[0] != '\0' || call->served);
+           (event->is_step ? rund_books_follow(&rund->books, &event->step)
+                           : call->parent[0] != '\0' || call->served);
 }
 
 static void
@@ -177,7 +178,7 @@ line_handle(struct rund *rund, const struct rund_process *process, char *line)
         rund->leader = process;
         rund_changed(rund);
     } else if (rund_event_read(line, &event) &&
-               should_report(process, &event)) {
+               should_report(rund, process, &event)) {
         memcpy(event.process, process->name, sizeof(event.process));
         rund->events.ring[rund->events.n++ % RUND_EVENTS_MAX] = event;
         rund_trap_on_event(rund, &event);

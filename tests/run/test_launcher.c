@@ -106,6 +106,23 @@ Test(events, are_steps_of_orders_whatever_pets_are_called)
     paper_close(&paper);
 }
 
+Test(events, of_earlier_orders_are_followed_only_when_money_moves_again)
+{
+    static const struct rund_books books = {.order = "b"};
+    static const struct {
+        struct rund_step step;
+        bool followed;
+    } cases[] = {{{.order = "b", .state = "CANCELLED"}, true},
+                 {{.order = "a", .state = "CANCELLED"}, false},
+                 {{.order = "a", .state = "AUTHORIZING"}, true},
+                 {{.order = "a", .state = "REFUNDING"}, true}};
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        cr_expect_eq(rund_books_follow(&books, &cases[i].step),
+                     cases[i].followed, "case %zu", i);
+    }
+}
+
 /* Names of 160 bytes and more are cut, between two letters. */
 Test(events, of_long_names_have_whole_letters)
 {
