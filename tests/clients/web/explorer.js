@@ -275,7 +275,13 @@ describe("the explorer", { concurrency: 2 }, () => {
     await explorer.call("Register", { user, password });
     assert.equal((await explorer.call("Login", { user, password })).token, "hidden");
     assert.match(await run(await explorer.code("curl"), { RPC_PASSWORD: password }), /"token":/);
+    const odd = `a"b\\n'$x &\t\r\n\né\n`, login = await explorer.code("curl");
+    assert.deepEqual(JSON.parse(paste(login, { RPC_PASSWORD: odd }).at(-2) ?? ""), { user, password: odd });
+    await assert.rejects(run(`curl() { echo called; }; ${login}`), { stdout: "", stderr: /RPC_PASSWORD: parameter/ });
     await assert.rejects(run(await explorer.code("rpcctl")), { stderr: /RPC_PASSWORD: parameter/ });
+    await page.getByText("Use this token").click();
+    await page.getByText("Sent with every call").waitFor();
+    await page.locator("#token").clear();
     await page.getByText("Use this token").click();
     const token = await page.locator("#token").inputValue();
     await explorer.call("AddToCart", { pet_id: pet.id });
@@ -419,7 +425,7 @@ describe("the explorer", { concurrency: 2 }, () => {
     await explorer.visit(`${store.address}/rpc#Good/GoodCall?${encodeURIComponent(JSON.stringify(request))}`);
     const line = await explorer.code("curl");
     assert.deepEqual(Array.from(line.matchAll(/"(\w+)": "v"/g), ([, name]) => name), plain);
-    assert.deepEqual(line.match(/RPC_\w*(AWS\w*|PASSWORD)/g), ["RPC_NEWPASSWORD", "RPC_PASSWORD", "RPC_AWS_SECRET", "RPC_AWS_SECRET_2"]);
+    assert.deepEqual([...new Set(line.match(/RPC_\w*(AWS\w*|PASSWORD)/g))], ["RPC_NEWPASSWORD", "RPC_PASSWORD", "RPC_AWS_SECRET", "RPC_AWS_SECRET_2"]);
     assert.doesNotMatch(await explorer.code("rpcctl"), /\s'?--address/);
     assert.match(await explorer.code("c"), /request\.token = secret\("RPC_TOKEN"\)/);
     for (const method of ["PrefixCall", "FileCall"]) {

@@ -6,7 +6,7 @@ import { InputError } from "./form.js";
 import { History } from "./history.js";
 import { MethodList, streamKind } from "./methods.js";
 import { Draft, MetadataEditor } from "./request.js";
-import { showCall, showReplyType } from "./response.js";
+import { showCall, showReplyType, showSentToken } from "./response.js";
 import { Schema } from "./schema.js";
 import { curl, curlBase, rpcctl, variablesNote } from "./shell.js";
 import { Censor, escapeInvisible, parse, Secret } from "./values.js";
@@ -112,15 +112,19 @@ class Explorer {
 
   // -- the request
 
+  /** The token to send; empty if there is none, or the metadata has its own authorization. */
+  get #bearer() {
+    return this.#metadata.has("authorization") ? "" : token.value.trim().replace(/^Bearer /i, "");
+  }
+
   /** Return the input to send, and a `plan` of it without secrets. Throws an InputError. */
   #read() {
     const { method, server } = this, { value, text } = this.#state.draft.read(), metadata = this.#metadata.read();
-    const censor = new Censor(method.schema), bearer = token.value.trim().replace(/^Bearer /i, ""), deadlineMs = Number(deadline.value);
+    const censor = new Censor(method.schema), bearer = this.#bearer, deadlineMs = Number(deadline.value);
     if (!/^\d{0,9}$/.test(deadline.value)) throw new InputError(deadline, "The deadline is a number of milliseconds.");
     if (/[^ -~]/.test(bearer)) throw new InputError(token, "A token has ASCII characters only.");
-    const hasToken = Boolean(bearer) && !metadata.some(([key]) => key === "authorization");
-    const plan = { server, method, request: censor.message(method.requestName, value), metadata: censor.metadata(metadata), token: hasToken, deadlineMs };
-    if (hasToken) metadata.push(["authorization", `Bearer ${bearer}`]);
+    const plan = { server, method, request: censor.message(method.requestName, value), metadata: censor.metadata(metadata), token: Boolean(bearer), deadlineMs };
+    if (bearer) metadata.push(["authorization", `Bearer ${bearer}`]);
     if (deadlineMs) metadata.push(["connect-timeout-ms", String(deadlineMs)]);
     return { text, headers: metadata, plan, secrets: censor.found, unknown: censor.unknown };
   }
@@ -132,6 +136,7 @@ class Explorer {
     press(part("modes"), state.draft.mode);
     press(part("writers"), this.#writer);
     part("copy").textContent = "Copy";
+    showSentToken(this.#bearer);
     try {
       const { plan, secrets } = this.#read(), extras = plan.metadata.length + Number(plan.deadlineMs > 0);
       part("extras").textContent = extras ? `(${extras})` : "";

@@ -100,6 +100,11 @@ export class MetadataEditor {
     for (const [key, value] of [...metadata, ...secrets]) this.#append(key, value);
   }
 
+  /** Return true if a row has this key. @param {string} name in lower case */
+  has(name) {
+    return [...this.#rows].some(({ key }) => key.value.trim().toLowerCase() === name);
+  }
+
   /** Validate and return the entered metadata. Throws an InputError. @returns {Metadata} */
   read() {
     return [...this.#rows].filter(({ key, value }) => key.value || value.value).map(({ key, value }) => {

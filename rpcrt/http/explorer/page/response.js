@@ -86,14 +86,26 @@ function pretty(schema, typeName, value, budget = VALUES_SHOWN) {
 const table = (title, metadata) => metadata.length === 0 ? [] : [make("h3", {}, title), make("dl", {}, ...metadata.flatMap(([key, value]) =>
   [make("dt", {}, key), make("dd", {}, isSecretKey(key) ? masked(key, () => value) : value)]))];
 
+/** The token that calls are sent with. */
+let sentToken = "";
+/** The token of each button that offers one. @type {WeakMap<Element, string>} */
+const offers = new WeakMap();
+
+/** @param {string} token */
+const offerText = (token) => token && token === sentToken ? "✓ Sent with every call" : "Use this token";
+
+/** Show which of the replies' tokens is in use. @param {string} token empty for none */
+export function showSentToken(token) {
+  sentToken = token;
+  for (const one of list.querySelectorAll("li > button")) one.textContent = offerText(offers.get(one) ?? "");
+}
+
 /** @param {Call} call @param {Entry} entry @param {(token: string) => void} useToken */
 function item({ method }, entry, useToken) {
   const value = parse(entry.text), streams = method.clientStreams || method.serverStreams;
   const token = !entry.sent && isObject(value) ? value.token ?? value.accessToken : undefined;
-  const use = typeof token === "string" && button("Use this token", () => {
-    useToken(token);
-    if (use) use.textContent = "✓ Sent with every call";
-  });
+  const use = typeof token === "string" && button(offerText(token), () => useToken(token));
+  if (use) offers.set(use, token);
   return make("li", { className: entry.sent ? "sent" : "received" },
     streams && make("p", { className: "soft" }, `${entry.sent ? "↑ Sent" : "↓ Received"} ${entry.number} · after ${duration(entry.ms)}`),
     pretty(method.schema, entry.sent ? method.requestName : method.replyName, value), use);

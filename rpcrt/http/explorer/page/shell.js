@@ -27,6 +27,15 @@ const PIECE_LENGTH = 200;
 /** Return shell text that expands a variable, and fails with its name if it is unset or empty. @param {string} name */
 const variable = (name) => `"\${${name}:?}"`;
 
+/** A secret inside a JSON string, which the shell has to escape. @typedef {{escaped: Secret}} Escaped */
+
+/** A shell function that escapes its argument for a JSON string. */
+const ESCAPE = String.raw`json_escape() {
+  printf '%s\n' "$1" | sed 's/["\\]/\\&/g; s/\t/\\t/g; s/\r/\\r/g; $!s/$/\\n/' | tr -d '\n'
+}
+`;
+const ESCAPE_CALL = '"$(json_escape ';
+
 /** The variables that commands and C programs read besides the request's secrets, and their contents. */
 const VARIABLES = {
   TOKEN: "the token", TOKEN_FILE: "a file that holds the token", CA_FILE: "the CA's certificate file", CERT_FILE: "your certificate file",
@@ -49,7 +58,7 @@ const quote = (text) => text.split(new RegExp(`(${INVISIBLE.source})`, "u")).fla
 
 /**
  * Join text and secrets into one quoted shell word, continued over several lines if long.
- * @param {(string | Secret)[]} parts
+ * @param {(string | Secret | Escaped)[]} parts
  */
 function word(parts) {
   const pieces = [], lines = [""];
@@ -57,7 +66,7 @@ function word(parts) {
   for (const part of parts) {
     if (typeof part === "string") text += part;
     else {
-      pieces.push(quote(text), variable(part.variable));
+      pieces.push(quote(text), part instanceof Secret ? variable(part.variable) : `${ESCAPE_CALL}${variable(part.escaped.variable)})"`);
       text = "";
     }
   }
@@ -73,11 +82,11 @@ function word(parts) {
 const stringify = (value) => escapeInvisible(JSON.stringify(value));
 
 /**
- * Serialise a value as JSON, in an array of strings and Secrets.
- * @param {unknown} value @returns {(string | Secret)[]}
+ * Serialise a value as JSON, in an array of strings and secrets.
+ * @param {unknown} value @returns {(string | Secret | Escaped)[]}
  */
 function json(value) {
-  if (value instanceof Secret) return value.quoted ? ['"', value, '"'] : [value];
+  if (value instanceof Secret) return value.quoted ? ['"', { escaped: value }, '"'] : [value];
   if (Array.isArray(value)) return ["[", ...value.flatMap((inner, i) => [i ? ", " : "", ...json(inner)]), "]"];
   if (!isObject(value)) return [stringify(value)];
   return ["{", ...Object.entries(value).flatMap(([key, inner], i) => [`${i ? ", " : ""}${stringify(key)}: `, ...json(inner)]), "}"];
@@ -118,6 +127,18 @@ function wrap(words) {
   return lines.join(" \\\n");
 }
 
+/**
+ * Join shell words into a command, after the definitions and checks that the request's secrets need.
+ * @param {unknown} request @param {(string | false)[]} words @param {boolean} [piped]
+ */
+function command(request, words, piped = false) {
+  const escapes = words.some((one) => one && one.includes(ESCAPE_CALL));
+  // A missing variable stops only its own subshell, and the call would go out without the secret.
+  const secrets = piped || escapes ? json(request).filter((part) => typeof part !== "string") : [];
+  const checks = secrets.map((part) => `: ${variable((part instanceof Secret ? part : part.escaped).variable)} &&`);
+  return (escapes ? ESCAPE : "") + wrap([...checks, ...words]);
+}
+
 /** @param {Plan} plan */
 const headers = (plan) => plan.metadata.map(([key, value]) => `-H ${word([`${key}: `, value])}`);
 
@@ -133,17 +154,15 @@ export function rpcctl(plan) {
   const namesakes = [...method.schema.services.values()].flat().filter(({ name }) => name === method.name);
   const asItems = message && hasPlainKeys(request) && !message.name.startsWith("google.protobuf.");
   const piped = method.clientStreams || (typeof request === "number" && request < 0); // rpcctl would take -5 for a flag
-  // A missing variable stops only its own side of a pipe, and rpcctl would call with an empty stream.
-  const checks = piped ? json(request).filter((part) => typeof part !== "string").map((secret) => `: ${variable(secret.variable)} &&`) : [];
-  return wrap([
-    ...checks, piped && `printf '%s\\n' ${word(json(request))} |`,
+  return command(request, [
+    piped && `printf '%s\\n' ${word(json(request))} |`,
     `rpcctl ${word([server.address ?? location.origin])}`, ...(server.flags ?? []).map((flag) => word([flag])),
     server.tls !== undefined && !server.address && `--tls-ca ${variable("CA_FILE")}`,
     server.tls === "mutual" && !server.address && `--tls-cert ${variable("CERT_FILE")} --tls-key ${variable("KEY_FILE")}`,
     server.reflection === false && `--descriptors ${variable("DESCRIPTORS_FILE")}`, plan.token && `--token-file ${variable("TOKEN_FILE")}`,
     `call ${word([namesakes.length > 1 ? method.path : method.name])}`, ...metadataFlags(plan), plan.deadlineMs > 0 && `--deadline ${plan.deadlineMs}ms`,
     ...method.clientStreams ? [] : piped ? ["@-"] : asItems ? items(message, request) : [word(json(request))],
-  ]);
+  ], piped);
 }
 
 /** Return the server's base URL for curl, or "" if curl can't reach it. @param {Server} server */
@@ -155,7 +174,7 @@ export function curl(plan) {
   if (method.clientStreams) return "# curl can't send a stream of messages. Use rpcctl.";
   const route = findRoute(server.routes ?? [], method, plan.request), body = route ? route.body : plan.request;
   const verb = route && route.method !== (body === undefined ? "GET" : "POST") && `-X ${word([route.method])}`;
-  return wrap([
+  return command(body ?? null, [
     method.serverStreams ? "curl -N" : "curl", verb ?? false, server.tls !== undefined && `--cacert ${variable("CA_FILE")}`,
     server.tls === "mutual" && `--cert ${variable("CERT_FILE")} --key ${variable("KEY_FILE")}`,
     body !== undefined && "-H 'content-type: application/json'", plan.token && `-H 'authorization: Bearer '${variable("TOKEN")}`, ...headers(plan),
