@@ -9,6 +9,8 @@ import { View } from "./view.js";
 
 /** The interval for polling the leader, and the delay before reopening a lost stream. */
 const ASK_MS = 1000, AGAIN_MS = 1000;
+/** A member that sends nothing for this long counts as not responding. Even an idle one reports four times a second. */
+const SILENCE_MS = 5000;
 
 /** @param {number} ms */
 const wait = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -44,6 +46,25 @@ async function othersFollow(story, self, token) {
 }
 
 /**
+ * Feed this member's events into the story. Throws a CallError if the stream breaks or falls silent: a member that
+ * hangs keeps its connections open.
+ * @param {Story} story @param {number} self @param {string} token
+ */
+async function watch(story, self, token) {
+  const silence = new AbortController(), arm = () => setTimeout(() => silence.abort(), SILENCE_MS);
+  let timer = arm();
+  try {
+    for await (const news of listen("../kv.v1.Cluster/WatchMember", {}, { token, signal: silence.signal })) {
+      clearTimeout(timer);
+      timer = arm();
+      story.take(self, news, performance.now());
+    }
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/**
  * Display this member's events for ever, reopening the stream when it ends.
  * @param {any} state @param {string} token
  */
@@ -55,7 +76,7 @@ async function follow(state, token) {
   void othersFollow(story, self, token);
   for (;;) {
     try {
-      for await (const news of listen("../kv.v1.Cluster/WatchMember", {}, { token })) story.take(self, news, performance.now());
+      await watch(story, self, token);
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
       story.disconnect("This server isn’t responding.", "Try this page on another member.");

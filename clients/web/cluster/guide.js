@@ -181,8 +181,13 @@ export class Guide {
     /** @type {import("./cases.js").Outcome | undefined} */
     let outcome;
     let late = "";
-    const endSlowMotion = () => slows && lab.slowdown === SLOWDOWN && lab.slow(1);
-    addEventListener("pagehide", endSlowMotion); // or the next page would take it for the user's choice
+    /** End the case's faults, unless the user has taken over, and its slow motion. */
+    const cleanUp = async () => {
+      const slowed = slows && lab.slowdown === SLOWDOWN;
+      if (!scene.interrupted) await (slowed ? lab.fixEverything() : lab.mend()).catch(() => {});
+      else if (slowed) await lab.slow(1);
+    };
+    addEventListener("pagehide", cleanUp);
     this.#busy(button);
     lab.story.showsReads = chosen.reads ?? false;
     this.view.wind(Infinity);
@@ -198,9 +203,8 @@ export class Guide {
       late = "";
     } finally {
       const { interrupted } = scene;
-      if (!interrupted) await lab.mend().catch(() => {});
-      await endSlowMotion();
-      removeEventListener("pagehide", endSlowMotion);
+      await cleanUp();
+      removeEventListener("pagehide", cleanUp);
       this.#end(button, outcome, late, interrupted);
       this.scene = null;
     }
@@ -254,6 +258,8 @@ export class Guide {
     } else if (late) {
       button.append(element("small", {}, "Try again"));
       this.#claim("This case didn’t finish.", `The step that failed: ${late}. That can happen by chance or on a busy machine, so try again.`);
+    } else {
+      this.#claim("You stopped the case.", "Its faults have ended. Play it again, or choose another.");
     }
   }
 

@@ -46,6 +46,8 @@ const secret = (() => {
 
 // Pasting the full address into an open page changes only the fragment, which loads nothing.
 addEventListener("hashchange", () => secretInAddress() && location.reload());
+// A page that the browser has kept for Back has lost its stream.
+addEventListener("pageshow", (event) => event.persisted && location.reload());
 
 /**
  * Make a link to one of the launcher's pages work in a new tab, whose sessionStorage is empty. Browsers send
@@ -61,12 +63,12 @@ export function linkWithSecret(link) {
 let nSent = 0;
 
 /**
- * Send a command to the launcher.
+ * Send a command to the launcher. It arrives even if the page is closing.
  * @param {"Control" | "SetLink" | "SetFault" | "Mend"} method @param {object} request
  */
 export function tell(method, request) {
   nSent++; // before the launcher can report it
-  return ask(`/run.v1.Run/${method}`, request, { token: secret });
+  return ask(`/run.v1.Run/${method}`, request, { token: secret, keepalive: true });
 }
 
 /** Return the members of the store's Raft cluster. @param {Process[]} processes */

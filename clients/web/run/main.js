@@ -72,8 +72,6 @@ function take({ system, calls = [], steps = [], books, replayed }) {
 linkWithSecret(one(document, "#cluster", HTMLAnchorElement));
 addEventListener("message", ({ source, data }) => source === frame.contentWindow && typeof data === "number" && callsClicked(data));
 one(document, "#mend", HTMLButtonElement).addEventListener("click", () => void act(fixEverything(latest.system.processes)));
-// A page that the browser has kept for Back has lost its stream.
-addEventListener("pageshow", (event) => event.persisted && location.reload());
 try {
   for await (const all of news({ purchases: true })) take(all);
 } catch (error) {

@@ -42,6 +42,7 @@ function describeCluster(members) {
 function describeProblem({ processes, links = [], faults = [], model }) {
   const find = (/** @type {string} */ state) => processes.find((process) => process.state === state);
   const down = find("ENDED"), paused = find("PAUSED"), starting = find("STARTING"), cut = links.find((link) => link.cut || link.backCut);
+  const slow = links.find((link) => link.latencyMs || link.backLatencyMs);
   if (processes.some(({ name, state }) => name === "petstored" && state === "ENDED")) {
     return ["The shop is down.", "Its orders are safe in the store. Switch off “Kill the shop” to restart it, and the last order resumes."];
   }
@@ -52,6 +53,7 @@ function describeProblem({ processes, links = [], faults = [], model }) {
   if (down) return [`${down.name} is down.`, "“Fix everything” restarts it."];
   if (paused) return [`${paused.name} is paused.`, "“Fix everything” resumes it."];
   if (cut) return [`The link between ${cut.from} and ${cut.to} is cut.`, "“Fix everything” restores it."];
+  if (slow) return [`The link between ${slow.from} and ${slow.to} is slow.`, "“Fix everything” ends the delay."];
   return starting && [`${starting.name} is starting.`, ""];
 }
 
@@ -71,6 +73,9 @@ export function onSystem(system) {
 const UNANSWERED = /^(UNAVAILABLE|DEADLINE_EXCEEDED|CANCELLED|UNKNOWN|INTERNAL)$/;
 /** Codes that end a purchase only if the error has a reason, which spans don't record. */
 const MAYBE_UNANSWERED = /^(ABORTED|RESOURCE_EXHAUSTED)$/;
+
+/** The states of an order whose Checkout has succeeded. */
+const SOLD = /^(CAPTURING|PAID)$/;
 
 const RELEASING = "The pets stay reserved until the payment service has undone any charge or hold.";
 /** An order can be cancelled before or after its card is charged, and its steps don't say which. */
@@ -148,7 +153,8 @@ export class Purchases {
       return undefined;
     }
     const sinceMs = Math.min(this.#sinceMs, endMs - ms);
-    const isOwn = code === "OK" || Number(this.#step?.timeMs) >= Math.floor(sinceMs);
+    // Another customer's order may have begun during this call.
+    const isOwn = code === "OK" ? SOLD.test(this.#step?.state ?? "") : Number(this.#step?.timeMs) >= Math.floor(sinceMs);
     this.#sinceMs = UNANSWERED.test(code) || MAYBE_UNANSWERED.test(code) ? sinceMs : Infinity;
     return describeCheckout(click, isOwn ? this.#step : undefined, endMs - sinceMs);
   }

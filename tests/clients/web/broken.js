@@ -164,6 +164,63 @@ describe("the control panel", () => {
     await page.context().close();
   });
 
+  test("a second declined order is described, and not the first, which it has cancelled", async () => {
+    await addPet({ name: "Spumoni" });
+    await addPet({ name: "Kulfi" });
+    const { page, shop } = await counter();
+    await choose(shop, "Spumoni");
+    await openCart(shop);
+    await register(shop);
+    await pay(shop, "Declined");
+    await said(page, "Spumoni is reserved for a while");
+    await choose(shop, "Kulfi");
+    await openCart(shop);
+    await pay(shop, "Declined");
+    await said(page, "The card was declined. Kulfi is reserved for a while");
+    await shop.getByRole("link", { name: "Your orders" }).click();
+    await shop.locator(".order").getByText(/^Cancelled/).waitFor();
+    await page.reload(); // the launcher has read the first order's end by now
+    await page.locator(".steps").getByText("Reserved: Kulfi").waitFor();
+    assert.deepEqual(await page.locator(".steps li:not(.next) b").allInnerTexts(), ["Authorizing", "Declined"]);
+    await page.context().close();
+  });
+
+  for (const loses of [false, true]) {
+    test(`a slow payment service sells although the shop must reconnect${loses ? ", and the reply is lost" : ""}`, async () => {
+      const name = loses ? "Mochi Ice" : "Gelato";
+      await addPet({ name });
+      const { page, shop } = await counter();
+      await choose(shop, name);
+      await openCart(shop);
+      await register(shop);
+      await flip(page, "Kill payment", true);
+      await page.locator(".payment .box.ended").waitFor();
+      await flip(page, "Kill payment", false);
+      await page.locator(".payment .box.running").waitFor();
+      await flip(page, "Slow payment", true);
+      if (loses) await flip(page, "Lose the payment reply", true);
+      const sinceMs = Date.now();
+      await pay(shop, "Accepted");
+      await headline(shop, new RegExp(`${name} is yours\\.$`));
+      assert.ok(Date.now() - sinceMs >= 2000, "the reply wasn't delayed");
+      if (loses) await page.locator(".falls tr").filter({ hasText: /(Charge|Authorize).*no reply/ }).first().waitFor();
+      await page.getByRole("button", { name: "Fix everything" }).click();
+      await said(page, "All is well.");
+      await page.context().close();
+    });
+  }
+
+  test("with large text, the panel doesn't scroll sideways", async () => {
+    const { page } = await counter(), browserSettings = await page.context().newCDPSession(page);
+    await page.getByText("since the last order began").waitFor();
+    await browserSettings.send("Page.setFontSizes", { fontSizes: { standard: 32 } });
+    for (const width of [360, 640, 1280]) {
+      await page.setViewportSize({ width, height: 720 });
+      assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width);
+    }
+    await page.context().close();
+  });
+
   // With actors, the order waits until there is room.
   test("the store is full: the customer is told that there is no room, and nothing that is meant for operators", { skip: byActors }, async () => {
     await addPet({ id: "a", name: "Affogato" }); // an order frees the pet's index keys; with a long id they would make room for it
@@ -260,6 +317,12 @@ describe("the control panel", () => {
     assert.equal(purchases.take([], [click("FAILED_PRECONDITION", 90000, 90010)]), undefined, "an earlier order is reported as the outcome");
   });
 
+  test("a sale doesn't name the pets of another customer's unpaid order", () => {
+    const steps = [{ order: "other", state: "AUTHORIZING", timeMs: 15, pets: "Bruno" }];
+    const checkout = { method: "Checkout", code: "OK", ms: 20, endMs: 20, lost: false, unreached: false };
+    assert.equal(new Purchases().take(steps, [checkout])?.title, "The pet has been sold.");
+  });
+
   test("faults from the cluster's page are described truthfully", () => {
     /** @param {import("../pages/run/launcher.js").Process["state"][]} states @param {boolean} [cut] */
     const text = (states, cut) => Object.values(onSystem({
@@ -269,6 +332,7 @@ describe("the control panel", () => {
     assert.match(text(["RUNNING", "ENDED", "ENDED"]), /^kvd-2 and kvd-3 are down\. The store has no majority/);
     assert.match(text(["RUNNING", "PAUSED", "RUNNING"]), /^kvd-2 is paused/);
     assert.match(text(["RUNNING", "RUNNING", "RUNNING"], true), /^The link between kvd-1 and kvd-2 is cut/);
+    assert.equal(onSystem({ processes: [], links: [{ from: "kvd-1", to: "kvd-2", latencyMs: 1000 }] })?.title, "The link between kvd-1 and kvd-2 is slow.");
   });
 
   test("pages of other origins can't break it", async () => {

@@ -137,6 +137,27 @@ describe("the cluster", () => {
     });
   }
 
+  for (const how of ["stopped", "left"]) {
+    test(`a case that is ${how} ends its faults`, async () => {
+      const page = await cluster(), panel = await open(PANEL);
+      // Keep the case at its slow link, by dropping the command that follows.
+      await page.evaluate(`{
+        const plain = fetch;
+        fetch = (url, init) => String(init.body).includes("KILL") ? Promise.resolve(Response.json({})) : plain(url, init);
+      }`);
+      await page.getByRole("button", { name: "The vote is split" }).click();
+      await panel.getByText(/^The link between kvd-\d and kvd-\d is slow\.$/).waitFor();
+      if (how === "stopped") {
+        await page.getByRole("button", { name: "Stop" }).click();
+        await headline(page, "You stopped the case.");
+      } else {
+        await page.getByRole("link", { name: "Control panel" }).click();
+      }
+      await panel.getByText("All is well.").waitFor();
+      await Promise.all([page, panel].map((one) => one.context().close()));
+    });
+  }
+
   test("two tabs agree on the speed, a restarted member gets it, and fixing everything ends it", async () => {
     const first = await cluster(), second = await cluster();
     const followers = (/** @type {Page} */ page) => page.getByRole("button", { name: /^kvd-\d term \d+, follower$/ });
@@ -211,6 +232,18 @@ describe("the cluster", () => {
     await page.unroute("**/kv.v1.Cluster/*");
     await page.getByText("Live", { exact: true }).waitFor();
     assert.notEqual(await page.locator("#what").innerText(), "This server isn’t responding.");
+
+    // A member that hangs keeps the stream open.
+    const control = (/** @type {string} */ action) => ask(String(new URL("/run.v1.Run/Control", PANEL)), { process: "kvd-2", action }, { token: PANEL.hash.slice(1) });
+    await control("PAUSE");
+    try {
+      await headline(page, "This server isn’t responding.");
+      assert.equal(await page.locator("#past").innerText(), "Disconnected");
+      assert.equal(await page.getByRole("img", { name: /, leader$/ }).count(), 0);
+    } finally {
+      await control("RESUME");
+    }
+    await page.getByRole("img", { name: /^kvd-\d term \d+, leader$/ }).waitFor();
     await page.context().close();
   });
 });
