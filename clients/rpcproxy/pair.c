@@ -13,6 +13,9 @@
 /* The most writes for one flow in a round, so that other flows aren't
  * starved. */
 #define WRITES_MAX 64u
+/* The types of TLS records that set up a connection. */
+#define TLS_CHANGE_CIPHER_SPEC 20u
+#define TLS_HANDSHAKE 22u
 #define POLL_ERRORS (POLLERR | POLLHUP | POLLNVAL)
 
 void
@@ -120,16 +123,45 @@ side_lose(struct proxy_pair *pair, unsigned side, int64_t now_ns)
     return proxy_flow_end(&pair->flows[side], now_ns);
 }
 
-/* Count the round trips, now that `side` has sent data. Returns true if the
- * plan spares that data. */
+/* Follow the client's TLS records. Returns true once one of them is data. */
 static bool
-round_trip_note(struct proxy_pair *pair, unsigned side)
+records_reach_data(struct proxy_handshake *shake, const uint8_t *data,
+                   size_t size)
 {
-    const bool replying = side == PROXY_DOWN;
+    const uint8_t *head = shake->head;
 
-    pair->round_trips += replying && !pair->replying;
-    pair->replying = replying;
-    return pair->round_trips - replying < pair->plan->spare_round_trips;
+    for (size_t i = 0; i < size; i++) {
+        if (shake->n_read < sizeof(shake->head)) {
+            shake->head[shake->n_read] = data[i];
+        }
+        if (head[0] != TLS_HANDSHAKE && head[0] != TLS_CHANGE_CIPHER_SPEC) {
+            return true;
+        }
+        if (++shake->n_read ==
+            sizeof(shake->head) + (size_t)(head[3] << 8 | head[4])) {
+            shake->n_read = 0;
+        }
+    }
+    return false;
+}
+
+/* Note the bytes that `side` has sent. Returns true if they belong to the
+ * handshake. */
+static bool
+handshake_take(struct proxy_handshake *shake, unsigned side,
+               const uint8_t *data, size_t size)
+{
+    if (side == PROXY_DOWN) {
+        if (shake->stage == PROXY_HANDSHAKE_GREETED) {
+            shake->stage = PROXY_HANDSHAKE_ANSWERED;
+        }
+    } else if (shake->stage == PROXY_HANDSHAKE_ANSWERED) {
+        shake->stage = PROXY_HANDSHAKE_OVER;
+    } else if (shake->stage == PROXY_HANDSHAKE_TLS &&
+               records_reach_data(shake, data, size)) {
+        shake->stage = PROXY_HANDSHAKE_GREETED;
+    }
+    return shake->stage != PROXY_HANDSHAKE_OVER;
 }
 
 /* Read once from a side into its flow. Returns false if out of memory. */
@@ -145,7 +177,9 @@ side_read(struct proxy_pair *pair, unsigned side, int64_t now_ns)
     }
     n = recv(pair->sides[side].fd, data, sizeof(data), MSG_DONTWAIT);
     if (n > 0) {
-        flow->spared = round_trip_note(pair, side);
+        flow->spared =
+            handshake_take(&pair->handshake, side, data, (size_t)n) &&
+            pair->plan->spare_handshake;
         return proxy_flow_take(flow, now_ns, data, (size_t)n);
     }
     if (n == 0) {

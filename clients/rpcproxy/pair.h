@@ -15,9 +15,21 @@
 struct proxy_plan {
     Proxy__V1__WayFaults faults[PROXY_DIRECTIONS];
     bool half_open; /* don't forward one side's close to the other side */
-    /* The latency spares this many round trips at the start of each connection,
-     * such as those of its handshake. */
-    unsigned spare_round_trips;
+    bool
+        spare_handshake; /* the latency starts after a connection's handshake */
+};
+
+/* The progress of a handshake: first that of TLS, whose round trips vary, then
+ * one round trip of data, which carries rpcrt's HELLO. */
+struct proxy_handshake {
+    enum {
+        PROXY_HANDSHAKE_TLS,
+        PROXY_HANDSHAKE_GREETED,  /* the client has sent data */
+        PROXY_HANDSHAKE_ANSWERED, /* the server has answered it */
+        PROXY_HANDSHAKE_OVER      /* the client has sent more */
+    } stage;
+    uint8_t head[5]; /* the header of the client's current TLS record */
+    size_t n_read;   /* the bytes of that record so far */
 };
 
 /* One socket of a pair. sides[i] is the source of flows[i], so the client is
@@ -31,10 +43,9 @@ struct proxy_side {
 
 struct proxy_pair {
     const struct proxy_plan *plan;
-    bool connecting;      /* the connection to the server is still being
+    bool connecting; /* the connection to the server is still being
                         established */
-    bool replying;        /* the server was the last to send */
-    uint64_t round_trips; /* how often the server has begun to reply */
+    struct proxy_handshake handshake;
     struct proxy_side sides[PROXY_DIRECTIONS];
     struct proxy_flow flows[PROXY_DIRECTIONS];
 };

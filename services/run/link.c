@@ -6,9 +6,6 @@
 #include "rpcproxy/proxy.h"
 
 #define HOLD_MS 500u
-/* The fewest round trips before the reply to a call with side effects: TLS, the
- * transport's header and HELLO. */
-#define HANDSHAKE_ROUND_TRIPS 3u
 
 static enum rpcrt_code
 error_copy(struct common_error *error, const struct proxy_error *from)
@@ -48,9 +45,7 @@ plan_set(const struct rund_link *link, struct common_error *error)
 
     /* Only replies are meant to be late. A handshake that is delayed at each
      * step takes so long that the shop gives the payment service up. */
-    if (link->back.latency_ms > 0 || link->holds) {
-        plan.spare_round_trips = HANDSHAKE_ROUND_TRIPS;
-    }
+    plan.spare_handshake = link->back.latency_ms > 0 || link->holds;
     plan.faults[PROXY_UP].blackhole = link->forward.cut;
     plan.faults[PROXY_UP].latency_ms = link->forward.latency_ms;
     plan.faults[PROXY_DOWN].blackhole = link->back.cut;
