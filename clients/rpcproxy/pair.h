@@ -15,8 +15,7 @@
 struct proxy_plan {
     Proxy__V1__WayFaults faults[PROXY_DIRECTIONS];
     bool half_open; /* don't forward one side's close to the other side */
-    bool
-        spare_handshake; /* the latency starts after a connection's handshake */
+    bool spare_handshake; /* the latency starts after the handshake */
 };
 
 /* The progress of a handshake: first that of TLS, whose round trips vary, then
