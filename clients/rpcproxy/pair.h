@@ -15,6 +15,20 @@
 struct proxy_plan {
     Proxy__V1__WayFaults faults[PROXY_DIRECTIONS];
     bool half_open; /* don't forward one side's close to the other side */
+    bool spare_handshake; /* the latency starts after the handshake */
+};
+
+/* The progress of a handshake: first that of TLS, whose round trips vary, then
+ * one round trip of data, which carries rpcrt's HELLO. */
+struct proxy_handshake {
+    enum {
+        PROXY_HANDSHAKE_TLS,
+        PROXY_HANDSHAKE_GREETED,  /* the client has sent data */
+        PROXY_HANDSHAKE_ANSWERED, /* the server has answered it */
+        PROXY_HANDSHAKE_OVER      /* the client has sent more */
+    } stage;
+    uint8_t head[5]; /* the header of the client's current TLS record */
+    size_t n_read;   /* the bytes of that record so far */
 };
 
 /* One socket of a pair. sides[i] is the source of flows[i], so the client is
@@ -30,6 +44,7 @@ struct proxy_pair {
     const struct proxy_plan *plan;
     bool connecting; /* the connection to the server is still being
                         established */
+    struct proxy_handshake handshake;
     struct proxy_side sides[PROXY_DIRECTIONS];
     struct proxy_flow flows[PROXY_DIRECTIONS];
 };

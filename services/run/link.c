@@ -43,6 +43,9 @@ plan_set(const struct rund_link *link, struct common_error *error)
     struct proxy_plan plan = {.half_open = false};
     struct proxy_error why;
 
+    /* Only replies are meant to be late. A handshake that is delayed at each
+     * step takes so long that the shop gives the payment service up. */
+    plan.spare_handshake = link->back.latency_ms > 0 || link->holds;
     plan.faults[PROXY_UP].blackhole = link->forward.cut;
     plan.faults[PROXY_UP].latency_ms = link->forward.latency_ms;
     plan.faults[PROXY_DOWN].blackhole = link->back.cut;
