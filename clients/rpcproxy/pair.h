@@ -14,7 +14,7 @@
 /* The faults that the proxy applies to all its connections. */
 struct proxy_plan {
     Proxy__V1__WayFaults faults[PROXY_DIRECTIONS];
-    bool half_open; /* don't forward one side's close to the other side */
+    bool half_open;       /* don't forward one side's close to the other side */
     bool spare_handshake; /* the latency starts after the handshake */
 };
 

@@ -467,6 +467,28 @@ Test(strict, open_ports_for_peers)
     EXPECT_SAID("the actors' token would be sent unencrypted");
 }
 
+/* The key of Load is a sensitive field. `far` and `near` lead to one store, which wants a token. */
+static void
+expect_sensitive_fields_to_stay(const char *far, const char *near,
+                                const char *refusal)
+{
+    struct daemon_result result;
+
+    cr_expect_neq(RUN("RPCCTL", far, "call", "Load", "key=secret"), 0);
+    EXPECT_SAID(refusal);
+    cr_expect_neq(RUN("RPCCTL", far, "load", "Load", "key=secret"), 0);
+    EXPECT_SAID(refusal);
+
+    (void)RUN("RPCCTL", far, "call", "Put", "key=a");
+    EXPECT_SAID("UNAUTHENTICATED");
+    (void)RUN("RPCCTL", far, "--insecure-plaintext", "call", "Load",
+              "key=secret");
+    EXPECT_SAID("UNAUTHENTICATED");
+    (void)RUN("RPCCTL", near, "call", "Load", "key=secret");
+    EXPECT_SAID("UNAUTHENTICATED");
+    cr_expect_eq(RUN("RPCCTL", far, "describe", "Load"), 0, "%s", result.err);
+}
+
 /* 0.0.0.0 leads to the test's own server, and yet is no address of loopback. */
 Test(strict, secrets_that_a_tool_would_send_in_plain_text)
 {
@@ -506,21 +528,9 @@ Test(strict, secrets_that_a_tool_would_send_in_plain_text)
                       "login", "ann"),
                   0);
     EXPECT_SAID(refusal);
+    expect_sensitive_fields_to_stay(far, kvd.address, refusal);
 
-    cr_expect_neq(RUN("RPCCTL", far, "call", "Load", "key=secret"), 0);
-    EXPECT_SAID(refusal);
-    cr_expect_neq(RUN("RPCCTL", far, "load", "Load", "key=secret"), 0);
-    EXPECT_SAID(refusal);
-
-    /* These send no secret, or may. The store then asks for a token. */
-    (void)RUN("RPCCTL", far, "call", "Put", "key=a");
-    EXPECT_SAID("UNAUTHENTICATED");
-    (void)RUN("RPCCTL", far, "--insecure-plaintext", "call", "Load",
-              "key=secret");
-    EXPECT_SAID("UNAUTHENTICATED");
-    (void)RUN("RPCCTL", kvd.address, "call", "Load", "key=secret");
-    EXPECT_SAID("UNAUTHENTICATED");
-    cr_expect_eq(RUN("RPCCTL", far, "describe", "Load"), 0, "%s", result.err);
+    /* These send no secret, or may. */
     (void)RUN("PETCTL", "--address", far, "list");
     cr_expect_null(strstr(result.err, refusal), "%s", result.err);
     (void)RUN("PETCTL", "--address", far, "export");
