@@ -28,6 +28,10 @@ run(struct cli *cli)
                          cli->program);
     }
     for (i = 1; i < cli->argc && exit_code == 0; i++) {
+        /* The next reply won't list the removed pets of the last one. */
+        if (cart != NULL) {
+            petctl_removed_tell(cli, cart);
+        }
         add.pet_id = petctl_trim(cli->argv[i]);
         leave.pet_id = add.pet_id;
         cart = cli_invoke(cli,

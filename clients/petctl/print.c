@@ -94,6 +94,21 @@ petctl_pet_row(const void *item)
 
 /* -- calls ----------------------------------------------------------------- */
 
+void
+petctl_removed_tell(const struct cli *cli, const Petstore__V1__Cart *cart)
+{
+    for (size_t i = 0; i < cart->n_removed_pets; i++) {
+        const Petstore__V1__RemovedPet *pet = cart->removed_pets[i];
+        char name[512];
+
+        (void)snprintf(name, sizeof(name), "%s",
+                       pet->name[0] != '\0' ? pet->name : pet->id);
+        output_plain(name);
+        (void)cli_fail(cli, "%s is no longer for sale, and has left your cart",
+                       name);
+    }
+}
+
 static int
 print_cart(const struct cli *cli, const Petstore__V1__Cart *cart)
 {
@@ -120,6 +135,7 @@ petctl_print(const struct cli *cli, const void *thing)
         /* If this fails, checkout refuses and says why. */
         (void)petctl_total_save(cli, PETCTL_SHOWN,
                                 ((const Petstore__V1__Cart *)thing)->total);
+        petctl_removed_tell(cli, thing);
     }
     if (cli->json) {
         output_json_message(message);
