@@ -29,9 +29,10 @@ const variable = (name) => `"\${${name}:?}"`;
 
 /** A secret inside a JSON string, which the shell has to escape. @typedef {{escaped: Secret}} Escaped */
 
-/** A shell function that escapes its argument for a JSON string. */
+/** A shell function that escapes its argument for a JSON string. printf makes the tab and CR, as POSIX sed lacks \t and \r. */
 const ESCAPE = String.raw`json_escape() {
-  printf '%s\n' "$1" | sed 's/["\\]/\\&/g; s/\t/\\t/g; s/\r/\\r/g; $!s/$/\\n/' | tr -d '\n'
+  printf '%s\n' "$1" | sed -e 's/["\\]/\\&/g; $!s/$/\\n/' \
+    -e "$(printf 's/\t/\\\\t/g; s/\r/\\\\r/g')" | tr -d '\n'
 }
 `;
 const ESCAPE_CALL = '"$(json_escape ';
