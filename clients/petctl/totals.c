@@ -17,7 +17,6 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#define LINE_SIZE 8192u /* holds a list of addresses */
 #define LOCK_POLL_MS 5u
 #define NONE "---" /* the currency of a total that is forgotten */
 #define LOGIN "login "
@@ -70,7 +69,7 @@ petctl_total_save(const struct cli *cli, const char *key,
     bool is_known = total != NULL && strlen(total->currency) == 3 &&
                     strchr(total->currency, '\n') == NULL;
     int fd = file_open(cli, O_WRONLY | O_APPEND | (is_known ? O_CREAT : 0));
-    char line[LINE_SIZE];
+    char line[PETCTL_LINE_SIZE];
     bool ok;
 
     if (fd < 0) {
@@ -92,9 +91,9 @@ is_login(const char *line)
 
 /* Copy the file's last login line, or "" if it has none, and rewind the file. */
 static void
-login_find(FILE *file, char ret_login[LINE_SIZE])
+login_find(FILE *file, char ret_login[PETCTL_LINE_SIZE])
 {
-    char line[LINE_SIZE];
+    char line[PETCTL_LINE_SIZE];
 
     ret_login[0] = '\0';
     while (fgets(line, sizeof(line), file) != NULL) {
@@ -112,8 +111,8 @@ petctl_total_find(const struct cli *cli, const char *key,
     static char currency[sizeof(NONE)];
     int fd = file_open(cli, O_RDONLY);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
-    char line[LINE_SIZE];
-    char login[LINE_SIZE];
+    char line[PETCTL_LINE_SIZE];
+    char login[PETCTL_LINE_SIZE];
     bool found = false;
     bool is_own;
 

@@ -182,8 +182,13 @@ class Shop(Case):
         elsewhere = "petctl", "--address", "ipc://./petstored", "--session-file", "stdin", "cart"
         self.check(run(*elsewhere, input=session), 1, b"the session is from ipc://petstored")
         token = session.splitlines(keepends=True)[0]
-        self.check(run(*elsewhere, input=token + b"x" * 2000), 1, b"the line has more than")
+        self.check(run(*elsewhere, input=token + b"x" * 9000), 1, b"the line has more than")
         self.check(run(*elsewhere, input=token))
+
+    def test_a_session_may_name_a_long_list_of_servers(self):
+        shop = "petctl", "--address", ",".join(f"ipc://{'./' * n}petstored" for n in range(30)), "--session-file", "long"
+        self.check(run(*shop, "login", "ann", "--password-file", "password"))
+        self.check(run(*shop, "cart"))
 
     def test_a_large_picture_is_not_read(self):
         with open("photo", "wb") as file:
