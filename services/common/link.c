@@ -9,14 +9,14 @@ common_link_check(const struct common_link *link, const char *address,
 {
     char server[RPCRT_ADDRESS_SIZE];
 
-    if (address == NULL || link->token_file == NULL ||
+    if (address == NULL ||
         !common_find_plaintext_server(address, link->tls.ca_file != NULL, false,
                                       server)) {
         return RPCRT_OK;
     }
-    return common_refuse_plaintext(
-        ret_error,
-        "--%s %s: the token would be sent unencrypted; "
-        "use tls+tcp:// or https://",
-        flag, server);
+    return common_refuse_plaintext(ret_error,
+                                   "--%s %s: the %s would be sent unencrypted; "
+                                   "use tls+tcp://, grpcs:// or https://",
+                                   flag, server,
+                                   link->token_file != NULL ? "token" : "data");
 }

@@ -16,9 +16,9 @@ struct common_link {
     struct rpcrt_tls tls; /* as for common_peer_open() */
 };
 
-/* Fail (see strict.h) if the link's token would cross the network to `address` in
+/* Fail (see strict.h) if the link would cross the network to `address` in
  * plain text. `flag` names the flag that gave the address, without "--". Returns
- * OK if `address` is NULL or the link has no token. */
+ * OK if `address` is NULL. */
 enum rpcrt_code common_link_check(const struct common_link *link,
                                   const char *address, const char *flag,
                                   struct common_error *ret_error);

@@ -273,8 +273,7 @@ common_peer_open(const char *address, const struct rpcrt_tls *tls,
     if (options != NULL) {
         channel = *options;
     }
-    channel.plaintext_here =
-        token_file != NULL && common_plaintext_is_refused();
+    channel.plaintext_here = common_plaintext_is_refused();
     return common_peer_open_as_given(address, tls, token_file, &channel,
                                      ret_error, ret_peer);
 }

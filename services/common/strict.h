@@ -17,7 +17,7 @@
 void common_strict_begin(const struct common_log *log, bool strict,
                          bool insecure_plaintext);
 
-/* Return true if secrets may not leave this machine in plain text. */
+/* Return true if nothing may leave this machine in plain text. */
 bool common_plaintext_is_refused(void);
 
 /* Return FAILED_PRECONDITION for an insecure setting, with the message in

@@ -451,7 +451,7 @@ Test(strict, open_ports_for_peers)
 
     cr_expect_eq(RUN("KVD", "--listen", "tcp://127.0.0.1:0", "--engine", "raft",
                      "--data", path[2], "--no-auth", "--peer-listen",
-                     "tcp://LOCALHOST:0"),
+                     "tcp://LOCALHOST:0", "--insecure-plaintext"),
                  1);
     EXPECT_SAID("--no-auth at tcp://LOCALHOST:0");
     cr_expect_eq(RUN("KVD", "--listen", "tcp://127.0.0.1:0", "--engine", "raft",
@@ -465,6 +465,27 @@ Test(strict, open_ports_for_peers)
                      "--peer-listen", "tcp://LOCALHOST:0"),
                  1);
     EXPECT_SAID("the actors' token would be sent unencrypted");
+}
+
+/* A store has password hashes and orders, so a link without a token isn't harmless. */
+Test(strict, data_for_another_server_in_plain_text)
+{
+    char port[8];
+    char origin[32];
+    const char *arguments[] = {"--listen", "tcp://127.0.0.1:0", "--cache-of",
+                               origin,     "--no-auth",         NULL,
+                               NULL};
+    struct daemon_result result;
+    int fd = port_take(port, sizeof port);
+
+    (void)snprintf(origin, sizeof origin, "tcp://0.0.0.0:%s", port);
+    expect_open("KVD", arguments, "the data would be sent unencrypted");
+    (void)snprintf(origin, sizeof origin, "grpc://0.0.0.0:%s", port);
+    cr_expect_eq(RUN("KVD", "--listen", "tcp://127.0.0.1:0", "--no-auth",
+                     "--engine", "etcd", "--etcd", origin),
+                 1);
+    EXPECT_SAID("the data would be sent unencrypted");
+    cr_assert_eq(close(fd), 0);
 }
 
 /* The key of Load is a sensitive field. `far` and `near` lead to one store, which wants a token. */

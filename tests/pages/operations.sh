@@ -93,8 +93,9 @@ while read -r command <&3; do
     case $command in
     kvd*--engine\ etcd*)
         # One of its members will do.
-        etcd --data-dir etcd --listen-client-urls "http://$net.1:2379" \
-            --advertise-client-urls "http://$net.1:2379" --listen-peer-urls "http://$net.1:2380" \
+        etcd --data-dir etcd --cert-file server.pem --key-file server.key \
+            --listen-client-urls "https://$net.1:2379" \
+            --advertise-client-urls "https://$net.1:2379" --listen-peer-urls "http://$net.1:2380" \
             --initial-cluster "default=http://$net.1:2380" \
             --initial-advertise-peer-urls "http://$net.1:2380" >log.etcd 2>&1 &
         echo $! >pids/etcd
