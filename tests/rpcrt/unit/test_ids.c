@@ -69,7 +69,7 @@ Test(ids, change_each_bit_about_every_other_time)
         unsigned n = 0;
 
         for (size_t i = 1; i < N_IDS; i++) {
-            n += (ids[i] ^ ids[i - 1]) >> bit & 1;
+            n += ((ids[i] ^ ids[i - 1]) >> bit & 1) != 0;
         }
         cr_assert(n > N_IDS / 3 && n < 2 * N_IDS / 3, "bit %u: %u", bit, n);
     }
