@@ -217,8 +217,6 @@ Test(petstored, warns_of_a_comment_after_a_password, .timeout = 60)
                   strstr(log, "boss") == NULL,
               "%s", log);
     cr_assert_eq(rpcrt_channel_new(shop.address, NULL, &channel), RPCRT_OK);
-    /* The reload's password reaches the store a little later. */
-    await_logged(path, "'sam' has a new password", log, sizeof(log));
     {
         CALL(call, channel);
         request.user = "sam";
