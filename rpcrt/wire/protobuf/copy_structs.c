@@ -152,7 +152,7 @@ copy_singular(struct copier *copier, ProtobufCType type,
     }
     if (field->quantifier_offset != 0) {
         *(uint32_t *)(void *)(to + field->quantifier_offset) =
-            (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 ? field->id : 1;
+            rpcrt__member_mark(field);
     }
     return true;
 }

@@ -68,9 +68,6 @@ free_field(struct freer *freer, const ProtobufCFieldDescriptor *field,
 {
     const void *member = (const char *)message + field->offset;
     const void *quantifier = (const char *)message + field->quantifier_offset;
-    bool needs_case = (field->flags & (PROTOBUF_C_FIELD_FLAG_ONEOF |
-                                       RPCRT_FIELD_SET_BY_VALUE)) ==
-                      PROTOBUF_C_FIELD_FLAG_ONEOF;
     bool has_blocks = field->type >= PROTOBUF_C_TYPE_STRING;
 
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
@@ -82,8 +79,8 @@ free_field(struct freer *freer, const ProtobufCFieldDescriptor *field,
             free_value(freer, field, rpcrt__member_at(field, message, i));
         }
         free_block(freer, list);
-    } else if (has_blocks &&
-               (!needs_case || *(const uint32_t *)quantifier == field->id)) {
+    } else if (has_blocks && (!rpcrt__member_needs_case(field) ||
+                              *(const uint32_t *)quantifier == field->id)) {
         free_value(freer, field, member);
     }
 }

@@ -8,6 +8,7 @@
 
 #include "core/asan.h"
 #include "core/error.h"
+#include "core/member.h"
 #include "core/stack.h"
 
 #include <protobuf-c/protobuf-c.h>
@@ -24,9 +25,7 @@ rpcrt__is_half_set(const ProtobufCFieldDescriptor *field, const void *message)
     const void *which = (const char *)message + field->quantifier_offset;
     const void *value = (const char *)message + field->offset;
 
-    return (field->flags &
-            (PROTOBUF_C_FIELD_FLAG_ONEOF | RPCRT_FIELD_SET_BY_VALUE)) ==
-               PROTOBUF_C_FIELD_FLAG_ONEOF &&
+    return rpcrt__member_needs_case(field) &&
            (field->type == PROTOBUF_C_TYPE_STRING ||
             field->type == PROTOBUF_C_TYPE_MESSAGE) &&
            *(const uint32_t *)which == field->id &&

@@ -4,8 +4,9 @@
 #ifndef RPCRT_WIRE_PROTOBUF_PATHS_H
 #define RPCRT_WIRE_PROTOBUF_PATHS_H
 
+#include "core/member.h"
+
 #include <protobuf-c/protobuf-c.h>
-#include <rpcrt/pack.h>
 #include <stdbool.h>
 
 struct rpcrt__path_step {
@@ -24,15 +25,6 @@ const ProtobufCFieldDescriptor *
 rpcrt__path_field(const ProtobufCMessageDescriptor *type, const char *name,
                   size_t length, size_t offset);
 
-/* Return true if a field is set only while its oneof's case names it. */
-static inline bool
-rpcrt__path_needs_case(const ProtobufCFieldDescriptor *field)
-{
-    return (field->flags &
-            (PROTOBUF_C_FIELD_FLAG_ONEOF | RPCRT_FIELD_SET_BY_VALUE)) ==
-           PROTOBUF_C_FIELD_FLAG_ONEOF;
-}
-
 /* Return the message in a singular field, or NULL if the field isn't set. */
 static inline ProtobufCMessage *
 rpcrt__path_enter(const ProtobufCMessage *message,
@@ -41,7 +33,7 @@ rpcrt__path_enter(const ProtobufCMessage *message,
     const void *oneof_case = (const char *)message + field->quantifier_offset;
     const void *member = (const char *)message + field->offset;
 
-    return !rpcrt__path_needs_case(field) ||
+    return !rpcrt__member_needs_case(field) ||
                    *(const uint32_t *)oneof_case == field->id
                ? *(ProtobufCMessage *const *)member
                : NULL;

@@ -19,9 +19,8 @@ form_of(const ProtobufCFieldDescriptor *field)
     if (field->quantifier_offset == 0) {
         return RPCRT__FORM_BARE;
     }
-    return is_oneof(field) && (field->flags & RPCRT_FIELD_SET_BY_VALUE) == 0
-               ? RPCRT__FORM_CASE
-               : RPCRT__FORM_SINGULAR;
+    return rpcrt__member_needs_case(field) ? RPCRT__FORM_CASE
+                                           : RPCRT__FORM_SINGULAR;
 }
 
 static enum rpcrt__read_op
@@ -92,7 +91,7 @@ reader_of(const ProtobufCMessageDescriptor *type, unsigned index,
 
     if (field->quantifier_offset != 0) {
         reader.mark_offset = (uint16_t)field->quantifier_offset;
-        reader.mark = is_oneof(field) ? field->id : 1;
+        reader.mark = rpcrt__member_mark(field);
     }
     if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
         reader.nested = rpcrt__plan_memory(field->descriptor);
