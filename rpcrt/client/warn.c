@@ -2,7 +2,7 @@
 
 #include "core/error.h"
 #include "core/hash.h"
-#include "transport/warn.h"
+#include "net/warn.h"
 #include <stdatomic.h>
 #include <string.h>
 

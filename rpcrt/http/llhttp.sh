@@ -5,8 +5,8 @@
 # package, without root and without installing it. Without apt, or if the package has no C files, the
 # source is the archive of rpcrt/packaging/pins.txt. PACKAGES=no forbids both downloads.
 set -eu
-# shellcheck source=rpcrt/transport/nng/common.sh
-. "$(dirname "$0")/../transport/nng/common.sh"
+# shellcheck source=rpcrt/native/nng/common.sh
+. "$(dirname "$0")/../native/nng/common.sh"
 
 mkdir -p "$1"
 folder=$(cd "$1" && pwd)

@@ -9,7 +9,7 @@
 #include "server/localhost.h"
 
 #include "core/ascii.h"
-#include "transport/names.h"
+#include "net/names.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /*
- * A transport for fuzzers, in place of transport/nng: messages are blocks of
+ * A transport for fuzzers, in place of native/nng: messages are blocks of
  * memory, and the fuzzer is the other end. Defines what transport/link.h
  * declares, so one file of a program includes it. What a link may rely on (a
  * slot is answered once, a message can be read by the other side) is checked
@@ -8,9 +8,9 @@
 #ifndef TESTS_FUZZ_FAKE_LINK_H
 #define TESTS_FUZZ_FAKE_LINK_H
 
-#include "transport/dial.h"
+#include "net/dial.h"
 #include "transport/link.h"
-#include "transport/names.h"
+#include "net/names.h"
 #include "wire/native/native.h"
 
 #include <pthread.h>

@@ -3,7 +3,7 @@
  * their lengths say, and written again they are the same bytes. The first byte
  * is the size of the portions, the second says whether it is a Unix socket.
  */
-#include "transport/nng/own/framer.h"
+#include "native/nng/own/framer.h"
 
 #include <stdlib.h>
 #include <string.h>

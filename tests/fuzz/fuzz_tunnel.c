@@ -3,7 +3,7 @@
  * them in that order, and a 0 between them.
  */
 #include "fuzz/text.h"
-#include "transport/http_proxy.h"
+#include "net/http_proxy.h"
 
 #include <sys/socket.h>
 #include <unistd.h>

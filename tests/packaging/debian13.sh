@@ -52,7 +52,7 @@ typed() {
 typed 'make install-lib'
 # Debian 13's own nng is newer than the tested one.
 # shellcheck disable=SC2016 # the tree's shell expands it
-typed '. rpcrt/transport/nng/common.sh; test $(version_of build/nng-src/tree) = $tested'
+typed '. rpcrt/native/nng/common.sh; test $(version_of build/nng-src/tree) = $tested'
 typed 'sh .ci/install curl'
 # The README says `cc`, which only the package gcc brings.
 mkdir -p "$tree/opt/cc"

@@ -41,7 +41,7 @@ begin() {
     : >requests
 }
 nng() {
-    env "$@" sh rpcrt/transport/nng/source.sh src
+    env "$@" sh rpcrt/native/nng/source.sh src
 }
 llhttp() {
     env "$@" sh rpcrt/http/llhttp.sh src
@@ -56,7 +56,7 @@ done
 # -- made-up sources and mirrors ----------------------------------------------------------
 
 (cd "$top" && cp --parents .ci/install .ci/quietly.sh rpcrt/packaging/download.sh rpcrt/packaging/package_* \
-    rpcrt/transport/nng/*.sh rpcrt/http/llhttp.sh "$dir")
+    rpcrt/native/nng/*.sh rpcrt/http/llhttp.sh "$dir")
 mkdir served made
 mkfifo pipe
 /usr/bin/python3 -B "$top/tests/packaging/mirror.py" served requests >pipe &
@@ -228,7 +228,7 @@ says 'failed: no result in 1 s \(DOWNLOAD_TIMEOUT\)'
 refused nng "$no_apt" DOWNLOAD_TIMEOUT=1m
 says 'DOWNLOAD_TIMEOUT=1m: expected a number'
 echo "deb [trusted=yes] $url/drip some-day main" >apt/sources.list
-refused timeout 100 env DOWNLOAD_TIMEOUT=1 sh rpcrt/transport/nng/source.sh src
+refused timeout 100 env DOWNLOAD_TIMEOUT=1 sh rpcrt/native/nng/source.sh src
 says "can't download its source"
 refused timeout 100 env DOWNLOAD_TIMEOUT=1 sh rpcrt/http/llhttp.sh src
 says "can't get its source"

@@ -5,7 +5,7 @@
 
 #include "core/alloc.h"
 #include "http/server/inbound.h"
-#include "transport/descriptor.h"
+#include "net/descriptor.h"
 #include <string.h>
 
 #define SCHEME "https://"

@@ -5,8 +5,8 @@
 #include "support/network.h"
 #include "support/port.h"
 
-#include "transport/names.h"
-#include "transport/sockets.h"
+#include "net/names.h"
+#include "net/sockets.h"
 
 static const char *const schemes[] = {"tcp", "http"};
 static const char *const loopbacks[] = {"127.0.0.1", "[::1]"};

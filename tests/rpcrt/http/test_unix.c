@@ -4,7 +4,7 @@
 #include "rpcrt/http/ground.h"
 
 #include "client/transport.h"
-#include "transport/sockets.h"
+#include "net/sockets.h"
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

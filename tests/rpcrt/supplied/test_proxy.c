@@ -4,7 +4,7 @@
  */
 #include "rpcrt/supplied/ways.h"
 #include "support/tunnel.h"
-#include "transport/http_proxy.h"
+#include "net/http_proxy.h"
 
 #include <rpcrt/otlp.h>
 #include <stdio.h>

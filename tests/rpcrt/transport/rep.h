@@ -6,7 +6,7 @@
 #define TESTS_TRANSPORT_REP_H
 
 #include "rpcrt/transport/raw.h"
-#include "transport/nng/link_nng.h"
+#include "native/nng/link_nng.h"
 #include <nng/protocol/reqrep0/rep.h>
 
 struct rep {

@@ -6,7 +6,7 @@
 #include "rpcrt/transport/links.h"
 #include "rpcrt/transport/raw.h"
 #include "support/port.h"
-#include "transport/sockets.h"
+#include "net/sockets.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -1,8 +1,8 @@
 /*
  * The small parts of the link: messages, the set of peers, the gate.
  */
-#include "transport/nng/link_nng.h"
-#include "transport/nng/server_link.h"
+#include "native/nng/link_nng.h"
+#include "native/nng/server_link.h"
 #include "rpcrt/transport/raw.h"
 
 Test(msg, can_be_shortened)

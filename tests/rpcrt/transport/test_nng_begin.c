@@ -2,7 +2,7 @@
  * The first use of nng in a process, by two threads at once. Only TSan would
  * see them race.
  */
-#include "transport/nng/link_nng.h"
+#include "native/nng/link_nng.h"
 
 #include <criterion/criterion.h>
 #include <nng/protocol/reqrep0/req.h>

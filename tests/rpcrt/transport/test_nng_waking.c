@@ -3,7 +3,7 @@
  */
 #define _GNU_SOURCE /* RUSAGE_THREAD */
 #include "rpcrt/transport/raw.h"
-#include "transport/nng/link_nng.h"
+#include "native/nng/link_nng.h"
 #include <netinet/tcp.h>
 #include <nng/protocol/reqrep0/rep.h>
 #include <sys/resource.h>
