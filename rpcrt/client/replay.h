@@ -8,7 +8,7 @@
 #ifndef RPCRT_CLIENT_REPLAY_H
 #define RPCRT_CLIENT_REPLAY_H
 
-#include "wire/native/flow.h"
+#include "wire/flow.h"
 
 /* The size limit of a replay buffer. Each message counts as its size plus
  * RPCRT__MESSAGE_COST. */

@@ -11,7 +11,7 @@
 #include "net/dial.h"
 #include "transport/link.h"
 #include "net/names.h"
-#include "wire/native/native.h"
+#include "native/wire/native.h"
 
 #include <pthread.h>
 #include <stdlib.h>

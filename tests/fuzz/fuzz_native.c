@@ -5,7 +5,7 @@
  * side.
  */
 #include "core/metadata.h"
-#include "wire/native/native.h"
+#include "native/wire/native.h"
 
 #include <stddef.h>
 #include <stdint.h>

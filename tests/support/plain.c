@@ -6,7 +6,7 @@
 #include "core/member.h"
 #include "wire/protobuf/decode.h"
 #include "wire/protobuf/decode_planned.h"
-#include "wire/native/flow.h"
+#include "wire/flow.h"
 #include "wire/protobuf/in_place.h"
 #include "wire/protobuf/pack.h"
 #include "wire/protobuf/pack_arena.h"

@@ -9,7 +9,7 @@
 #include "http/client/http_link.h"
 #include "http/content_type.h"
 #include "http/text.h"
-#include "wire/native/flow.h"
+#include "wire/flow.h"
 #include <stdio.h>
 #include <string.h>
 

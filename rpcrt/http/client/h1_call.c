@@ -10,7 +10,7 @@
 #include "http/client/h1_conn.h"
 #include "http/text.h"
 #include "text/truncate.h"
-#include "wire/native/flow.h"
+#include "wire/flow.h"
 #include <errno.h>
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
 #include "http/client/http_link.h"
 
 #include "core/alloc.h"
-#include "wire/native/flow.h"
+#include "wire/flow.h"
 
 /* -- requests -------------------------------------------------------------- */
 

@@ -6,7 +6,7 @@
 
 #include "http/server/error_details.h"
 #include "http/text.h"
-#include "wire/native/native.h"
+#include "native/wire/native.h"
 
 /* Field numbers of google.rpc.Status and google.protobuf.Any. */
 enum { STATUS_CODE = 1, STATUS_MESSAGE = 2, STATUS_DETAILS = 3 };

@@ -8,7 +8,7 @@
 #include "http/rest/codec.h"
 #include "http/text.h"
 #include "text/hex.h"
-#include "wire/native/native.h"
+#include "native/wire/native.h"
 
 #define PARTS_MAX 128u
 

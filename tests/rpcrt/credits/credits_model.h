@@ -1,6 +1,6 @@
 /*
  * Both ends of a connection as far as credits go, over the code of
- * wire/native/credits.h: what is in flight may arrive in any order, calls start, end
+ * native/wire/credits.h: what is in flight may arrive in any order, calls start, end
  * and are cancelled at any time, and none needs to end. A world is everything
  * at one moment; packed it is a few bytes, in which slots and sequence numbers
  * are counted from where they matter, so that there are finitely many.
@@ -8,7 +8,7 @@
 #ifndef TESTS_SIM_CREDITS_MODEL_H
 #define TESTS_SIM_CREDITS_MODEL_H
 
-#include "wire/native/credits.h"
+#include "native/wire/credits.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -5,7 +5,7 @@
 #include "core/asan.h"
 #include "core/clock.h"
 #include "support/probe.h"
-#include "wire/native/rtt.h"
+#include "wire/rtt.h"
 
 #include <malloc.h>
 #include <rpcrt/http.h>

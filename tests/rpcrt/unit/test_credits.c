@@ -2,7 +2,7 @@
  * What the arithmetic of credits refuses from a peer; that its rules hold
  * together is shown in sim/.
  */
-#include "wire/native/credits.h"
+#include "native/wire/credits.h"
 
 #include <criterion/criterion.h>
 

@@ -10,7 +10,7 @@
 #include "editions/shapes.rpc.h"
 #include "editions/user.rpc.h"
 #include "rpcrt/unit/own_types.h"
-#include "wire/native/flow.h"
+#include "wire/flow.h"
 #include "wire/protobuf/pack.h"
 #include "wire/protobuf/packable.h"
 #include "wire/protobuf/unpack.h"

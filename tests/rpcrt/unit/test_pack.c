@@ -4,7 +4,7 @@
  */
 #include "support/faulty_alloc.h"
 #include "support/sample.pb-c.h"
-#include "wire/native/flow.h"
+#include "wire/flow.h"
 #include "wire/protobuf/pack.h"
 #include "wire/protobuf/pack_arena.h"
 #include <rpcrt/pack.h>

@@ -5,7 +5,7 @@
 #include "wire/protobuf/packable.h"
 
 #include "support/sample.pb-c.h"
-#include "wire/native/flow.h"
+#include "wire/flow.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /*
  * The size of a connection's messages follows the rate of its link.
  */
-#include "wire/native/rate.h"
+#include "native/wire/rate.h"
 
 #include <criterion/criterion.h>
 

@@ -1,7 +1,7 @@
 /*
  * Each sample of a link's rate starts afresh. test_rate.c simulates whole links.
  */
-#include "wire/native/rate.h"
+#include "native/wire/rate.h"
 
 #include <criterion/criterion.h>
 

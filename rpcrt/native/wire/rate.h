@@ -3,8 +3,8 @@
  * CPU time, but a small call waits behind up to K of them. So while several calls
  * are open, a message may have what the link carries in 2 ms.
  */
-#ifndef RPCRT_WIRE_NATIVE_RATE_H
-#define RPCRT_WIRE_NATIVE_RATE_H
+#ifndef RPCRT_NATIVE_WIRE_RATE_H
+#define RPCRT_NATIVE_WIRE_RATE_H
 
 #include "core/clock.h"
 #include "core/defaults.h"

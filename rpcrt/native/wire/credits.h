@@ -9,12 +9,12 @@
  * peer's messages only in that order. The caller's lock guards all of this
  * state.
  */
-#ifndef RPCRT_WIRE_NATIVE_CREDITS_H
-#define RPCRT_WIRE_NATIVE_CREDITS_H
+#ifndef RPCRT_NATIVE_WIRE_CREDITS_H
+#define RPCRT_NATIVE_WIRE_CREDITS_H
 
 #include "core/error.h"
-#include "wire/native/rate.h"
-#include "wire/native/rtt.h"
+#include "native/wire/rate.h"
+#include "wire/rtt.h"
 #include <rpcrt/limits.h>
 #include <stdbool.h>
 #include <stdint.h>

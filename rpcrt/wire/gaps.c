@@ -1,4 +1,4 @@
-#include "wire/native/gaps.h"
+#include "wire/gaps.h"
 
 bool
 rpcrt__gaps_add(struct rpcrt__gaps *gaps, uint8_t *at,

@@ -5,8 +5,8 @@
  * A transport message is a header followed by frames. All numbers are little
  * endian.
  */
-#ifndef RPCRT_WIRE_NATIVE_NATIVE_H
-#define RPCRT_WIRE_NATIVE_NATIVE_H
+#ifndef RPCRT_NATIVE_WIRE_NATIVE_H
+#define RPCRT_NATIVE_WIRE_NATIVE_H
 
 #include "core/error.h"
 #include <protobuf-c/protobuf-c.h>

@@ -3,8 +3,8 @@
  * credits or window costs a whole round trip, so both sides batch frames and
  * grow windows. See "High-latency links" in docs/protocol.md.
  */
-#ifndef RPCRT_WIRE_NATIVE_RTT_H
-#define RPCRT_WIRE_NATIVE_RTT_H
+#ifndef RPCRT_WIRE_RTT_H
+#define RPCRT_WIRE_RTT_H
 
 #include "core/clock.h"
 #include <stdbool.h>

@@ -2,7 +2,7 @@
  * Both sides deduct a message's whole cost from the window when the message
  * starts, so they always agree on the window.
  */
-#include "wire/native/flow.h"
+#include "wire/flow.h"
 
 #include "core/alloc.h"
 #include "core/asan.h"

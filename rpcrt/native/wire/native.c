@@ -2,7 +2,7 @@
  * This file checks each frame by itself. The session or connection checks the
  * rules that depend on which calls are open.
  */
-#include "wire/native/native.h"
+#include "native/wire/native.h"
 
 #include <inttypes.h>
 

@@ -15,15 +15,15 @@
  * ones. If the round-trip time is high, it also grows while it limits the
  * throughput.
  */
-#ifndef RPCRT_WIRE_NATIVE_FLOW_H
-#define RPCRT_WIRE_NATIVE_FLOW_H
+#ifndef RPCRT_WIRE_FLOW_H
+#define RPCRT_WIRE_FLOW_H
 
 #include "core/arena.h"
 #include "core/error.h"
 #include "core/list.h"
-#include "wire/native/gaps.h"
-#include "wire/native/native.h"
-#include "wire/native/rtt.h"
+#include "wire/gaps.h"
+#include "native/wire/native.h"
+#include "wire/rtt.h"
 
 #include <protobuf-c/protobuf-c.h>
 

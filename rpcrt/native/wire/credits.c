@@ -1,4 +1,4 @@
-#include "wire/native/credits.h"
+#include "native/wire/credits.h"
 
 #include "core/alloc.h"
 #include <string.h>
