@@ -5,7 +5,7 @@
 #include "common/log.h"
 #include "common/log_slow.h"
 
-#include "server/ctx.h"
+#include "server/calls/ctx.h"
 #include "support/probe.h"
 
 #include <criterion/criterion.h>

@@ -2,7 +2,7 @@
  * A peer's Certificate message. Each certificate is checked against the name constraints of the
  * next one, and its fields and names are read. Clearing the "critical" flags must leave none set.
  */
-#include "server/certificate.h"
+#include "server/listening/certificate.h"
 #include "tls/mbedtls/chain_message.h"
 #include "tls/x509/constraints.h"
 #include "tls/x509/leaf.h"

@@ -8,7 +8,7 @@
 #include "kv/store/model.h"
 #include "kv/lmdb/lmdb.h"
 #include "kv/lmdb/record.h"
-#include "server/ctx.h"
+#include "server/calls/ctx.h"
 
 #include <fcntl.h>
 #include <signal.h>

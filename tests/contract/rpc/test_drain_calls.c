@@ -4,7 +4,7 @@
  */
 #include "loop.h"
 
-#include "server/session.h"
+#include "server/sessions/session.h"
 #include "support/stream.h"
 #include <limits.h>
 #include <pthread.h>

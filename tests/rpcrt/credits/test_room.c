@@ -1,13 +1,13 @@
 /*
  * Searches every state that two sessions with one overdraft and one loan can reach under
- * the rule of server/room.h, in 32nds of the limit and without its timeouts.
+ * the rule of server/limits/room.h, in 32nds of the limit and without its timeouts.
  *
  * Bytes of one way may wait for a message of the other: a handler writes before it
  * reads, or a client sends before it reads. That is a deadlock if the message waits
  * for those bytes in turn. test_credits.c shows that an ASK and a GRANT can always
  * leave.
  */
-#include "server/room.h"
+#include "server/limits/room.h"
 
 #include <criterion/criterion.h>
 #include <string.h>

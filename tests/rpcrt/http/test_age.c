@@ -5,7 +5,7 @@
 #include "rpcrt/http/ground.h"
 
 #include "core/clock.h"
-#include "server/session.h"
+#include "server/sessions/session.h"
 
 #define GRACE_MS 200u
 

@@ -3,7 +3,7 @@
  * the system's CAs.
  */
 #include "rpcrt/http/ground.h"
-#include "server/certificate.h"
+#include "server/listening/certificate.h"
 #include "server/server.h"
 #include "tls/x509/pem.h"
 

@@ -2,7 +2,7 @@
  * Overload control's judgement of who has waited too long, on a clock of our own.
  */
 #include "core/clock.h"
-#include "server/overload.h"
+#include "server/limits/overload.h"
 
 #include <criterion/criterion.h>
 

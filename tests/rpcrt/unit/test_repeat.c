@@ -2,8 +2,8 @@
  * What a server remembers of calls that are executed once, without a server.
  */
 #include "core/thread.h"
-#include "server/ctx.h"
-#include "server/session.h"
+#include "server/calls/ctx.h"
+#include "server/sessions/session.h"
 
 #include <criterion/criterion.h>
 #include <rpcrt/retry.h>

@@ -3,7 +3,7 @@
  */
 #include "support/load/load.h"
 
-#include "server/room_parts.h"
+#include "server/limits/room_parts.h"
 #include "support/load.server.h"
 #include <poll.h>
 #include <pthread.h>

@@ -1,0 +1,225 @@
+/*
+ * Queues the replies of a session's calls, for its protocol to send.
+ */
+#include "server/sessions/session.h"
+
+#include "core/busy.h"
+#include "server/calls/stream.h"
+#include <string.h>
+
+/* Return true if the stream has queued messages that its flow control window
+ * holds back. */
+static bool
+is_held_back(const struct rpcrt_ctx *ctx)
+{
+    const struct rpcrt__outflow *out = &ctx->stream->out;
+
+    return !rpcrt__list_empty(&out->pieces) &&
+           !rpcrt__outflow_ready(out, false);
+}
+
+/* Return true if the call has a frame that can be sent now. */
+bool
+rpcrt__ctx_has_output(const struct rpcrt_ctx *ctx)
+{
+    const struct rpcrt__stream *stream = ctx->stream;
+
+    if (ctx->headers_state == RPCRT__HEADERS_DUE) {
+        return true;
+    }
+    if (stream != NULL &&
+        (stream->asks_for_body || rpcrt__inflow_owes(&stream->in))) {
+        return true;
+    }
+    return !ctx->transport_full &&
+           (stream == NULL ? ctx->reply_ready
+                           : rpcrt__outflow_ready(&stream->out, false) ||
+                                 (ctx->reply_ready && !is_held_back(ctx)));
+}
+
+/* Estimate the bytes of all frames that the call can send now. */
+size_t
+rpcrt__ctx_output_size(const struct rpcrt_ctx *ctx)
+{
+    /* Until `reply_ready` is set, the handler may be writing the reply and the
+     * status without the lock. */
+    size_t rest = ctx->reply_ready ? ctx->out_size - ctx->out_sent : 0;
+    size_t size = (rest / RPCRT_DATA_FRAME_MAX + 2) * RPCRT__FRAME_SIZE + rest +
+                  4 + RPCRT__STATUS_SIZE;
+
+    size += ctx->reply_ready && ctx->status != NULL ? ctx->status_size : 0;
+    if (ctx->headers_state == RPCRT__HEADERS_DUE) {
+        size +=
+            RPCRT__FRAME_SIZE + RPCRT__HEADERS_SIZE + ctx->headers.encoded_size;
+    }
+    if (ctx->stream != NULL) {
+        size += RPCRT__FRAME_SIZE + 4;
+        /* `queued` includes each message's overhead, which covers the header of
+         * one frame. */
+        size += is_held_back(ctx) ? 0 : ctx->stream->out.queued;
+    }
+    return size;
+}
+
+bool
+rpcrt__session_fail_call(struct rpcrt__session *session, uint64_t call,
+                         uint8_t flags, enum rpcrt_code code, const char *text,
+                         bool is_busy)
+{
+    const struct rpcrt__status status = {
+        .call = call,
+        .refused = flags != 0,
+        .code = (uint8_t)code,
+        .origin = RPCRT_ORIGIN_RUNTIME,
+        .text = (const uint8_t *)text,
+        .text_size = (uint32_t)strnlen(text, RPCRT_TEXT_SIZE),
+        .details = (const uint8_t *)RPCRT__BUSY_DETAILS,
+        .details_size = is_busy ? RPCRT__BUSY_DETAILS_SIZE : 0};
+
+    return session->protocol->fail_call(session, &status);
+}
+
+void
+rpcrt__session_refresh(struct rpcrt_ctx *ctx)
+{
+    bool queued = !rpcrt__list_empty(&ctx->outbox);
+    bool due = !ctx->released && rpcrt__ctx_has_output(ctx);
+
+    RPCRT__HOLDS(&ctx->session->lock);
+    if (due && !queued) {
+        rpcrt__list_append(&ctx->session->outbox, &ctx->outbox);
+    } else if (queued && !due) {
+        rpcrt__list_remove(&ctx->outbox);
+    }
+}
+
+/* Count the call's reply against session_bytes_max instead of its request.
+ * Returns false if the reply doesn't fit. */
+static bool
+charge(struct rpcrt__session *session, struct rpcrt_ctx *ctx,
+       struct rpcrt__deferred *deferred)
+{
+    size_t size = ctx->out_size;
+
+    if (size > ctx->charged &&
+        !(ctx->served->is_health && size <= RPCRT__BUDGET_SMALL) &&
+        !rpcrt__session_make_space(session, ctx, RPCRT__OUT,
+                                   size - ctx->charged, deferred)) {
+        return false;
+    }
+    ctx->holds_reply = true;
+    rpcrt__room_add_reply(&session->room, size);
+    rpcrt__session_charge(ctx, &ctx->charged, size);
+    if (session->room.n_claims > 0) {
+        rpcrt__room_use(session, ctx->by_id.id, RPCRT__OUT);
+    }
+    return true;
+}
+
+/* End the handler's ownership of a call, and queue its reply for sending. If
+ * the reply exceeds session_bytes_max, fail the call instead. */
+static void
+queue(struct rpcrt_ctx *ctx, struct rpcrt__deferred *deferred)
+{
+    struct rpcrt__session *session = ctx->session;
+    struct rpcrt__error why;
+
+    rpcrt__ctx_await_callbacks(ctx);
+    rpcrt__ctx_handled(ctx, deferred);
+    if (ctx->released ||
+        (ctx->may_hold_worker && !rpcrt__room_await_reply(ctx))) {
+        return;
+    }
+    if (ctx->stream != NULL) {
+        rpcrt__stream_close(ctx->stream);
+    }
+    if (charge(session, ctx, deferred)) {
+        rpcrt__ctx_close_headers(ctx);
+        ctx->reply_ready = true;
+        rpcrt__session_refresh(ctx);
+        return;
+    }
+    (void)rpcrt__error_set(&why, RPCRT_RESOURCE_EXHAUSTED,
+                           "replies that wait for this connection fill the "
+                           "%zu bytes that the server keeps for it "
+                           "(session_bytes_max)",
+                           session->server->options.session_bytes_max);
+    if (!rpcrt__ctx_abort(ctx, why.code, why.text, deferred)) {
+        rpcrt__session_abort(session, "the client doesn't read its replies");
+    }
+}
+
+/* Pushing can run other calls' callbacks, so only a worker between its tasks may. */
+static void
+send_replies(struct rpcrt__session *session, struct rpcrt__list *replies,
+             bool more, bool may_push)
+{
+    void *claimed;
+    struct rpcrt__deferred deferred;
+    struct rpcrt__list *node;
+    struct rpcrt__list *following;
+
+    rpcrt__deferred_init(&deferred);
+    rpcrt__session_ref(session); /* the calls may hold the session's last
+                                    references */
+    pthread_mutex_lock(&session->lock);
+    RPCRT__LIST_EACH(node, following, replies)
+    {
+        struct rpcrt_ctx *ctx =
+            RPCRT__ELEMENT(node, struct rpcrt_ctx, task.node);
+
+        if (ctx->session == session) {
+            rpcrt__list_remove(node);
+            queue(ctx, &deferred);
+        }
+    }
+    claimed =
+        session->protocol->send_replies(session, more, may_push, &deferred);
+    pthread_mutex_unlock(&session->lock);
+    if (claimed != NULL) {
+        session->port->transport->push(claimed);
+    }
+    rpcrt__deferred_run(&deferred);
+    rpcrt__session_unref(session);
+}
+
+void
+rpcrt__session_send_replies(struct rpcrt__session *session,
+                            struct rpcrt__list *replies, bool more)
+{
+    send_replies(session, replies, more, false);
+}
+
+static void
+send_all_replies(struct rpcrt__list *replies, bool is_between_tasks)
+{
+    while (!rpcrt__list_empty(replies)) {
+        const struct rpcrt_ctx *first =
+            RPCRT__ELEMENT(replies->next, struct rpcrt_ctx, task.node);
+
+        send_replies(first->session, replies, false,
+                     is_between_tasks && !first->server->uses_event_loop);
+    }
+}
+
+void
+rpcrt__session_send_all_replies(struct rpcrt__list *replies)
+{
+    send_all_replies(replies, false);
+}
+
+void
+rpcrt__session_finish_tasks(struct rpcrt__list *replies)
+{
+    send_all_replies(replies, true);
+}
+
+void
+rpcrt__session_send_reply(struct rpcrt_ctx *ctx)
+{
+    struct rpcrt__list replies;
+
+    rpcrt__list_init(&replies);
+    rpcrt__list_append(&replies, &ctx->task.node);
+    rpcrt__session_send_replies(ctx->session, &replies, false);
+}

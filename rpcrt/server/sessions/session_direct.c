@@ -1,0 +1,477 @@
+/*
+ * Implements rpcrt__direct_calls, through which a direct transport (HTTP) opens calls
+ * and fetches their output.
+ */
+#include "server/sessions/session.h"
+
+#include "server/calls/stream.h"
+
+/* -- sessions -------------------------------------------------------------- */
+
+static struct rpcrt__served *
+find(void *arg, const char *path, size_t size,
+     const struct rpcrt_method **ret_method)
+{
+    struct rpcrt__served *served =
+        rpcrt__server_find(((struct rpcrt__port *)arg)->server, path, size);
+
+    *ret_method = served == NULL ? NULL : served->method;
+    return served;
+}
+
+static struct rpcrt__session *
+join(void *arg, uint64_t peer, uint32_t metadata_size_max, bool serial)
+{
+    struct rpcrt__session *session =
+        rpcrt__server_session(((struct rpcrt__port *)arg)->server, peer);
+
+    if (session != NULL) {
+        session->metadata_size_max =
+            metadata_size_max; /* it has no calls yet */
+        pthread_mutex_lock(&session->lock);
+        session->ends_in_response = serial;
+        pthread_mutex_unlock(&session->lock);
+    }
+    return session;
+}
+
+/* Drop the transport's reference to a session. First run the calls left in
+ * session->ready, because even a cancelled call must run in order to end. */
+static void
+leave(struct rpcrt__session *session)
+{
+    rpcrt__session_run(session, &session->ready, false);
+    rpcrt__session_unref(session);
+}
+
+static bool
+is_revoked(const struct rpcrt__session *session)
+{
+    return atomic_load(&session->revoked);
+}
+
+/* -- requests -------------------------------------------------------------- */
+
+static enum rpcrt_code
+open_call(struct rpcrt__session *session, struct rpcrt__served *served,
+          const struct rpcrt__call_open *open, struct rpcrt__error *ret_why)
+{
+    struct rpcrt_server *server = session->server;
+    struct rpcrt__deferred deferred;
+    enum rpcrt_code code = RPCRT_UNAVAILABLE;
+
+    rpcrt__deferred_init(&deferred);
+    pthread_mutex_lock(&session->lock);
+    if (session->state == RPCRT__SESSION_UP) {
+        if (session->aged && session->ends_in_response) {
+            rpcrt__session_restart_grace(session);
+        }
+        code = rpcrt__session_open_call(session, served, open, &session->ready,
+                                        &deferred, ret_why);
+    } else {
+        (void)rpcrt__error_set(ret_why, code, "%s",
+                               is_revoked(session) ? RPCRT__REVOKED("client")
+                                                   : RPCRT__SHUTTING_DOWN);
+    }
+    rpcrt__room_use(session, open->call, RPCRT__IN);
+    rpcrt__intake_count(session, &session->ready.intake);
+    pthread_mutex_unlock(&session->lock);
+    if (code == RPCRT_OK) {
+        atomic_fetch_add(&server->counters.calls_started, 1);
+    } else {
+        rpcrt__session_refused(session, served, open, ret_why);
+    }
+    rpcrt__deferred_run(&deferred);
+    return code;
+}
+
+static void
+refused(void *arg, const struct rpcrt__refusal *refusal)
+{
+    rpcrt__server_refused(((struct rpcrt__port *)arg)->server, refusal);
+}
+
+static bool
+take_data(struct rpcrt__session *session, const struct rpcrt__data *data)
+{
+    struct rpcrt__deferred deferred;
+    struct rpcrt__error error;
+    enum rpcrt_code code;
+
+    rpcrt__deferred_init(&deferred);
+    pthread_mutex_lock(&session->lock);
+    code =
+        rpcrt__session_data(session, data, &session->ready, &deferred, &error);
+    if (data->starts && session->room.n_claims > 0) {
+        rpcrt__room_use(session, data->call, RPCRT__IN);
+    }
+    pthread_mutex_unlock(&session->lock);
+    rpcrt__deferred_run(&deferred);
+    return code == RPCRT_OK;
+}
+
+static void
+cancel(struct rpcrt__session *session, uint64_t call, enum rpcrt_code code,
+       const char *text)
+{
+    struct rpcrt__deferred deferred;
+
+    rpcrt__deferred_init(&deferred);
+    pthread_mutex_lock(&session->lock);
+    rpcrt__session_cancel(session, call, code, text, &deferred);
+    pthread_mutex_unlock(&session->lock);
+    rpcrt__deferred_run(&deferred);
+}
+
+static bool
+ask(struct rpcrt__session *session, uint64_t call, size_t size, bool reserves)
+{
+    size_t max = session->server->options.session_bytes_max;
+    bool goes;
+
+    if (!reserves && !rpcrt__session_is_crowded(session) && size <= max / 8) {
+        return true;
+    }
+    pthread_mutex_lock(&session->lock);
+    goes = rpcrt__room_ask(session, call, RPCRT__IN, size, reserves);
+    pthread_mutex_unlock(&session->lock);
+    return goes;
+}
+
+static bool
+ask_for_turn(struct rpcrt__session *session, uint64_t call)
+{
+    bool goes;
+
+    pthread_mutex_lock(&session->lock);
+    goes = rpcrt__room_ask(session, call, RPCRT__TURN, 1, true);
+    pthread_mutex_unlock(&session->lock);
+    return goes;
+}
+
+static uint64_t
+next_granted(struct rpcrt__session *session)
+{
+    uint64_t call = 0;
+    size_t size;
+
+    pthread_mutex_lock(&session->lock);
+    (void)rpcrt__room_next_notice(session, &call, &size);
+    pthread_mutex_unlock(&session->lock);
+    return call;
+}
+
+static void
+set_congested(struct rpcrt__session *session, bool is_congested)
+{
+    rpcrt__room_set_congested(&session->room, is_congested);
+}
+
+static void
+resume_output(struct rpcrt__session *session, uint64_t call)
+{
+    struct rpcrt_ctx *ctx;
+
+    pthread_mutex_lock(&session->lock);
+    ctx = rpcrt__session_find_call(session, call);
+    if (ctx != NULL) {
+        ctx->transport_full = false;
+        rpcrt__session_refresh(ctx);
+    }
+    pthread_mutex_unlock(&session->lock);
+}
+
+static void
+run(struct rpcrt__session *session, size_t held)
+{
+    pthread_mutex_lock(&session->lock);
+    if (session->held != held && session->state == RPCRT__SESSION_UP) {
+        rpcrt__session_set_unfinished(session, held);
+    }
+    session->received_ns = rpcrt__now_ns();
+    session->read_ns = 0;
+    pthread_mutex_unlock(&session->lock);
+    rpcrt__session_run(session, &session->ready, false);
+    session->ready.n_immediate = 0;
+}
+
+/* -- replies --------------------------------------------------------------- */
+
+/* Fill output->data with the rest of a stream's next message, or of the single
+ * reply. Returns true if the call ends after this data. */
+static bool
+fill_output_data(struct rpcrt_ctx *ctx, struct rpcrt__call_output *output)
+{
+    struct rpcrt__data *data = &output->data;
+
+    if (!rpcrt__ctx_server_streams(ctx)) {
+        if (ctx->reply_ready && ctx->result.code == RPCRT_OK) {
+            data->starts = !ctx->out_started;
+            data->message_size = ctx->out_size;
+            data->size = ctx->out_size - ctx->out_sent;
+            data->bytes = ctx->out + ctx->out_sent;
+            output->share = ctx->arena.share;
+        }
+        return ctx->reply_ready;
+    }
+    output->piece = rpcrt__outflow_next(&ctx->stream->out);
+    if (output->piece != NULL) {
+        data->starts = !output->piece->started;
+        data->message_size = output->piece->size;
+        data->size = output->piece->size - output->piece->done;
+        data->bytes = output->piece->bytes + output->piece->done;
+        output->share = output->piece->share;
+    }
+    return ctx->reply_ready && rpcrt__list_empty(&ctx->stream->out.pieces);
+}
+
+static void
+fill_output(struct rpcrt_ctx *ctx, struct rpcrt__call_output *output)
+{
+    *output =
+        (struct rpcrt__call_output){.ctx = ctx, .data.call = ctx->by_id.id};
+    output->is_lossy = atomic_load(&ctx->is_lossy);
+    ctx->session->output_call = ctx;
+    if (ctx->headers_state == RPCRT__HEADERS_DUE) {
+        ctx->headers_state = RPCRT__HEADERS_DONE;
+        output->headers = &ctx->headers;
+        output->http_status = ctx->http_status;
+        output->flushes_headers = ctx->flushes_headers;
+    }
+    if (ctx->stream != NULL &&
+        (ctx->stream->asks_for_body || rpcrt__inflow_owes(&ctx->stream->in))) {
+        ctx->stream->asks_for_body = false;
+        output->window = rpcrt__inflow_grant(&ctx->stream->in);
+    }
+    output->data.ends = !ctx->transport_full && fill_output_data(ctx, output);
+    if (!output->data.ends) {
+        return;
+    }
+    if (ctx->status != NULL) {
+        rpcrt__read_status(ctx->status, &output->status);
+    } else {
+        output->status.code = (uint8_t)ctx->result.code;
+        output->status.origin = (uint8_t)ctx->origin;
+    }
+    output->status.refused = ctx->refused;
+}
+
+/* Advance a call past the output->n_taken bytes that the transport has
+ * accepted, and release it if that was its end. The call may have been released
+ * meanwhile. */
+static void
+consume_output(const struct rpcrt__call_output *output,
+               struct rpcrt__deferred *deferred)
+{
+    struct rpcrt_ctx *ctx = output->ctx;
+    bool whole = output->n_taken == output->data.size;
+
+    if (output->piece != NULL && ctx->released) {
+        rpcrt__piece_free(output->piece);
+    } else if (output->piece != NULL) {
+        size_t writable = rpcrt__outflow_writable(&ctx->stream->out);
+
+        output->piece->started = output->piece->started || output->n_taken > 0;
+        rpcrt__outflow_taken(&ctx->stream->out, output->piece, output->n_taken);
+        rpcrt__stream_drained(ctx->stream, writable);
+        ctx->session->active_ns = rpcrt__now_ns();
+    } else if (output->data.size > 0) {
+        ctx->out_started = ctx->out_started || output->n_taken > 0;
+        ctx->out_sent += output->n_taken;
+        rpcrt__room_note_sent(&ctx->session->room, output->n_taken);
+    }
+    ctx->transport_full = ctx->transport_full || !whole;
+    if (!ctx->released && whole && output->data.ends) {
+        rpcrt__ctx_release(ctx, NULL, deferred);
+    } else if (!ctx->released) {
+        rpcrt__session_refresh(ctx);
+    }
+    rpcrt__ctx_output_done(ctx, deferred);
+}
+
+static bool
+next_output(struct rpcrt__session *session, struct rpcrt__call_output *output)
+{
+    struct rpcrt__deferred deferred;
+    struct rpcrt__list *node;
+
+    rpcrt__deferred_init(&deferred);
+    pthread_mutex_lock(&session->lock);
+    if (output->ctx != NULL) {
+        consume_output(output, &deferred);
+    }
+    node = rpcrt__list_take(&session->outbox);
+    if (node != NULL) {
+        fill_output(RPCRT__ELEMENT(node, struct rpcrt_ctx, outbox), output);
+    }
+    pthread_mutex_unlock(&session->lock);
+    rpcrt__deferred_run(&deferred);
+    return node != NULL;
+}
+
+const struct rpcrt__server_calls rpcrt__direct_calls = {
+    .find = find,
+    .join = join,
+    .leave = leave,
+    .is_revoked = is_revoked,
+    .is_for_probes = rpcrt__session_is_for_probes,
+    .open = open_call,
+    .refused = refused,
+    .data = take_data,
+    .cancel = cancel,
+    .ask = ask,
+    .ask_for_turn = ask_for_turn,
+    .next_granted = next_granted,
+    .set_congested = set_congested,
+    .resume = resume_output,
+    .run = run,
+    .next = next_output};
+
+/* -- the protocol ---------------------------------------------------------- */
+
+/* The base time allowed for an HTTP request's body. It is long because the
+ * transport itself detects stalls. It is limited so that a client that sends a
+ * byte now and then can't occupy a call's slot for ever. */
+#define SLOW_BODY_MS 600000u
+/* The largest reply over HTTP. Replies are streamed to the client, so in
+ * practice only the call's memory limits their size. */
+#define REPLY_SIZE_MAX (UINT32_MAX / 2)
+
+static void
+session_begin_direct(struct rpcrt__session *session)
+{
+    session->state = RPCRT__SESSION_UP;
+    session->message_size_max = REPLY_SIZE_MAX;
+    session->stream_window = RPCRT__WINDOW_MAX; /* the transport does its own
+                                                   flow control */
+    session->request_ms = SLOW_BODY_MS;
+    session->slowest_bytes_ms = 1;
+    rpcrt__ready_init(&session->ready);
+}
+
+static void
+wake(const struct rpcrt__session *session, enum rpcrt__wake_flag flag)
+{
+    session->port->transport->wake(session->port->link, session->peer, flag);
+}
+
+static void
+send_output(struct rpcrt__session *session, struct rpcrt__deferred *deferred)
+{
+    (void)deferred;
+    if (!rpcrt__list_empty(&session->outbox)) {
+        wake(session, RPCRT__WAKE_OUTPUT);
+    }
+}
+
+static bool
+is_output_small(struct rpcrt__session *session)
+{
+    size_t size = 0;
+
+    RPCRT__EACH(struct rpcrt_ctx, ctx, outbox, &session->outbox)
+    {
+        size += rpcrt__ctx_output_size(ctx);
+        if (size > RPCRT__BUFFERED_MAX) {
+            return false;
+        }
+    }
+    return size > 0;
+}
+
+/* Large output stays with the connection's thread, so that this one can go on. */
+static void *
+send_replies(struct rpcrt__session *session, bool more, bool may_push,
+             struct rpcrt__deferred *deferred)
+{
+    const struct rpcrt__port *port = session->port;
+    void *claimed = may_push && is_output_small(session)
+                        ? port->transport->claim(port->link, session->peer)
+                        : NULL;
+
+    (void)more;
+    if (claimed == NULL) {
+        send_output(session, deferred);
+    }
+    return claimed;
+}
+
+static bool
+fail_call(struct rpcrt__session *session, const struct rpcrt__status *status)
+{
+    session->port->transport->end(session->port->link, session->peer, status);
+    return true;
+}
+
+static bool
+go_away(struct rpcrt__session *session, const char *why)
+{
+    (void)why;
+    wake(session, RPCRT__WAKE_DRAIN);
+    return true;
+}
+
+static bool
+ping(struct rpcrt__session *session, uint64_t now_ns)
+{
+    (void)now_ns;
+    wake(session, RPCRT__WAKE_PING);
+    return true;
+}
+
+/* The client gets the reason in the status of each call. */
+static void
+expel(struct rpcrt__session *session, const char *why)
+{
+    RPCRT__EACH(struct rpcrt_ctx, ctx, live, &session->live)
+    {
+        (void)rpcrt__session_fail_call(session, ctx->by_id.id, 0,
+                                       RPCRT_UNAVAILABLE, why, false);
+    }
+    wake(session, RPCRT__WAKE_DRAIN);
+}
+
+static void
+granted(struct rpcrt__session *session)
+{
+    wake(session, RPCRT__WAKE_INPUT);
+}
+
+static uint64_t
+moved(const struct rpcrt__session *session)
+{
+    (void)session;
+    return 0;
+}
+
+static const struct rpcrt__rtt *
+rtt(const struct rpcrt__session *session)
+{
+    static const struct rpcrt__rtt unmeasured;
+
+    (void)session;
+    return &unmeasured;
+}
+
+static void
+stalls(const struct rpcrt__session *session, uint64_t *ret_unread_ns,
+       uint64_t *ret_gap_ns)
+{
+    (void)session;
+    *ret_unread_ns = *ret_gap_ns = 0;
+}
+
+const struct rpcrt__protocol rpcrt__direct_protocol = {
+    .session_size = sizeof(struct rpcrt__session),
+    .buffers_requests = true,
+    .begin = session_begin_direct,
+    .send = send_output,
+    .send_replies = send_replies,
+    .fail_call = fail_call,
+    .go_away = go_away,
+    .ping = ping,
+    .expel = expel,
+    .granted = granted,
+    .moved = moved,
+    .rtt = rtt,
+    .stalls = stalls};
