@@ -1,5 +1,5 @@
 /*
- * Makes a thread send its held calls (client/hold.h) before it waits. Every wait
+ * Makes a thread send its held calls (client/calls/hold.h) before it waits. Every wait
  * that a program's thread can reach either uses rpcrt__send_or_wait(), or first
  * calls rpcrt_queue_send_held(), without a channel's, queue's or server's lock.
  */

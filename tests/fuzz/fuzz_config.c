@@ -2,7 +2,7 @@
  * Service configs from anybody: what is read keeps the rules that calls rely
  * on.
  */
-#include "client/service_config.h"
+#include "client/config/service_config.h"
 
 #include <stddef.h>
 #include <stdint.h>

@@ -2,7 +2,7 @@
  * Calls that a thread starts in the middle of a queue's batch are held, and
  * everything that must send them does. No timer helps, unless a test says so.
  */
-#include "client/hold.h"
+#include "client/calls/hold.h"
 #include "contract/rpc/venue.h"
 
 #include <rpcrt/actor.h>

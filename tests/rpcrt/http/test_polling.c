@@ -2,7 +2,7 @@
  * Callers that wait for the only call of a connection, and do its work
  * meanwhile. Workers do the same for their replies.
  */
-#include "client/call.h"
+#include "client/calls/call.h"
 #include "rpcrt/http/host.h"
 #include "support/threads.h"
 

@@ -3,8 +3,8 @@
  */
 #include "rpcrt/http/ground.h"
 
-#include "client/call.h"
-#include "client/retry.h"
+#include "client/calls/call.h"
+#include "client/retries/retry.h"
 #include <rpcrt/details.h>
 #include <rpcrt/interceptor.h>
 #include <string.h>

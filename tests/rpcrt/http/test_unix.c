@@ -3,7 +3,7 @@
  */
 #include "rpcrt/http/ground.h"
 
-#include "client/transport.h"
+#include "client/connections/transport.h"
 #include "net/sockets.h"
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /*
  * A call with no time left doesn't run its handler, in any protocol.
  */
-#include "client/call.h"
+#include "client/calls/call.h"
 #include "core/clock.h"
 #include "rpcrt/incident/ward.h"
 

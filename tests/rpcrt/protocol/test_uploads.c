@@ -2,8 +2,8 @@
  * An upload's small messages wait for a reply that the server owes, and for
  * nothing else. The test's own thread plays the server.
  */
-#include "client/connection.h"
-#include "client/stream.h"
+#include "client/connections/connection.h"
+#include "client/calls/stream.h"
 #include "rpcrt/protocol/peer.h"
 
 #include <sys/socket.h>

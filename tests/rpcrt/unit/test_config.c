@@ -2,7 +2,7 @@
  * Service configs: what is read, for whom it is, and that what is wrong is told
  * with its place.
  */
-#include "client/service_config.h"
+#include "client/config/service_config.h"
 
 #include "support/faulty_alloc.h"
 #include "support/scope.h"

@@ -1,7 +1,7 @@
 /*
  * A connection that begins without memory for its first message.
  */
-#include "client/connection.h"
+#include "client/connections/connection.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

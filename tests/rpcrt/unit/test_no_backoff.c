@@ -1,7 +1,7 @@
 /*
  * Service configs that say "0s": gRPC wants more than that, but rpcrt accepts it.
  */
-#include "client/service_config.h"
+#include "client/config/service_config.h"
 
 #include <criterion/criterion.h>
 

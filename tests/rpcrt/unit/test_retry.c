@@ -2,7 +2,7 @@
  * How long a call waits for its next attempt: by the policy, and by what the
  * server says.
  */
-#include "client/call.h"
+#include "client/calls/call.h"
 #include "wire/protobuf/details.h"
 
 #include <criterion/criterion.h>

@@ -1,0 +1,32 @@
+/*
+ * Chooses the transport for a channel's address; transport/link.h defines the
+ * interface. There are two: the native transport (nng), and HTTP, whose library
+ * is loaded when an address needs it.
+ */
+#ifndef RPCRT_CLIENT_CONNECTIONS_TRANSPORT_H
+#define RPCRT_CLIENT_CONNECTIONS_TRANSPORT_H
+
+#include "transport/link.h"
+
+#define RPCRT__TRANSPORTS 2u
+
+/* List the transports that may need certificates for a channel's address.
+ * `ret_list` must be all NULL. Returns OK or RESOURCE_EXHAUSTED. */
+enum rpcrt_code rpcrt__transports_secure(
+    const char *address, struct rpcrt__error *ret_error,
+    const struct rpcrt__client_transport *ret_list[RPCRT__TRANSPORTS]);
+
+/* Find the transport for an address by its scheme. Returns INVALID_ARGUMENT if
+ * that transport's library isn't installed, or RESOURCE_EXHAUSTED. */
+enum rpcrt_code
+rpcrt__transport_find(const char *address, struct rpcrt__error *ret_error,
+                      const struct rpcrt__client_transport **ret_transport);
+
+/* Return true if an address, or any address in a list, uses the HTTP
+ * transport. */
+bool rpcrt__address_names_http(const char *address);
+
+/* Return true if a server's address has a TLS scheme. */
+bool rpcrt__address_is_tls(const char *address);
+
+#endif
