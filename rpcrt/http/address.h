@@ -5,7 +5,7 @@
 #ifndef RPCRT_HTTP_ADDRESS_H
 #define RPCRT_HTTP_ADDRESS_H
 
-#include "transport/link.h"
+#include "core/error.h"
 
 struct http_address {
     bool secure;

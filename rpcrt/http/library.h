@@ -4,7 +4,8 @@
 #ifndef RPCRT_HTTP_LIBRARY_H
 #define RPCRT_HTTP_LIBRARY_H
 
-#include "transport/host.h"
+#include "client/link.h"
+#include "server/host.h"
 #include <string.h>
 
 /* The table of librpcrt's functions for this library. It is set before a

@@ -7,7 +7,8 @@
 #ifndef RPCRT_TLS_ENGINE_H
 #define RPCRT_TLS_ENGINE_H
 
-#include "transport/link.h"
+#include "tls/identity.h"
+#include "tls/peer.h"
 
 enum rpcrt__tls_step {
     RPCRT__TLS_DONE,

@@ -6,7 +6,8 @@
 #ifndef RPCRT_TLS_TLS_H
 #define RPCRT_TLS_TLS_H
 
-#include "transport/link.h"
+#include "tls/identity.h"
+#include "tls/peer.h"
 
 /* The buffer size for a TCP peer's address and port. */
 #define RPCRT__PEER_ADDRESS_SIZE 64u

@@ -1,6 +1,6 @@
 /*
  * A transport for fuzzers, in place of native/nng: messages are blocks of
- * memory, and the fuzzer is the other end. Defines what transport/link.h
+ * memory, and the fuzzer is the other end. Defines what native/nng/link.h
  * declares, so one file of a program includes it. What a link may rely on (a
  * slot is answered once, a message can be read by the other side) is checked
  * here, with abort().
@@ -9,7 +9,7 @@
 #define TESTS_FUZZ_FAKE_LINK_H
 
 #include "net/dial.h"
-#include "transport/link.h"
+#include "native/nng/link.h"
 #include "net/names.h"
 #include "native/wire/native.h"
 

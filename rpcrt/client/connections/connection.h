@@ -1,5 +1,5 @@
 /*
- * One connection of a channel, over a client link (transport/link.h). On the
+ * One connection of a channel, over a client link (client/link.h). On the
  * native transport, it writes calls as frames and reads the replies. On a
  * direct transport (HTTP), it passes calls and responses as structs.
  *

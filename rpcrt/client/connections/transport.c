@@ -1,7 +1,7 @@
 #include "client/connections/transport.h"
 
 #include "core/keep_loaded.h"
-#include "transport/host.h"
+#include "core/host.h"
 #include <dlfcn.h>
 #include <errno.h>
 #include <rpcrt/channel.h>

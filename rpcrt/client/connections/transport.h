@@ -1,12 +1,13 @@
 /*
- * Chooses the transport for a channel's address; transport/link.h defines the
+ * Chooses the transport for a channel's address; client/link.h defines the
  * interface. There are two: the native transport (nng), and HTTP, whose library
  * is loaded when an address needs it.
  */
 #ifndef RPCRT_CLIENT_CONNECTIONS_TRANSPORT_H
 #define RPCRT_CLIENT_CONNECTIONS_TRANSPORT_H
 
-#include "transport/link.h"
+#include "client/link.h"
+#include "native/nng/link.h"
 
 #define RPCRT__TRANSPORTS 2u
 

@@ -11,7 +11,7 @@
 #include "core/member.h"
 #include "http/rest/reader.h"
 #include "text/truncate.h"
-#include "native/wire/native.h"
+#include "wire/call.h"
 #include "wire/protobuf/pack.h"
 #include <stdio.h>
 

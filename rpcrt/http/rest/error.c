@@ -6,7 +6,7 @@
 
 #include "http/server/error_details.h"
 #include "http/text.h"
-#include "native/wire/native.h"
+#include "wire/call.h"
 
 /* Field numbers of google.rpc.Status and google.protobuf.Any. */
 enum { STATUS_CODE = 1, STATUS_MESSAGE = 2, STATUS_DETAILS = 3 };

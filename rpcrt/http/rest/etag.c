@@ -6,7 +6,7 @@
 #include "http/rest/rest.h"
 
 #include "http/text.h"
-#include "native/wire/native.h"
+#include "wire/call.h"
 
 #define SUFFIX "+protobuf"
 #define SUFFIX_SIZE (sizeof SUFFIX - 1)

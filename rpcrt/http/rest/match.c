@@ -8,7 +8,7 @@
 #include "http/rest/codec.h"
 #include "http/text.h"
 #include "text/hex.h"
-#include "native/wire/native.h"
+#include "wire/call.h"
 
 #define PARTS_MAX 128u
 

@@ -8,7 +8,7 @@
 #define RPCRT_NATIVE_NNG_LINK_NNG_H
 
 #include "tls/tls.h"
-#include "transport/link.h"
+#include "native/nng/link.h"
 #include <nng/nng.h>
 #include <pthread.h>
 #include <stdatomic.h>

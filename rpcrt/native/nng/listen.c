@@ -10,7 +10,7 @@
 #include "core/alloc.h"
 #include "text/scheme.h"
 #include "net/descriptor.h"
-#include "transport/link.h"
+#include "native/nng/link.h"
 #include "net/sockets.h"
 
 #include <errno.h>

@@ -9,7 +9,7 @@
 #define RPCRT_NATIVE_WIRE_NATIVE_H
 
 #include "core/error.h"
-#include <protobuf-c/protobuf-c.h>
+#include "wire/call.h"
 #include <endian.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -61,19 +61,14 @@ enum rpcrt__frame_flags {
     /* In a CALL, the request is the client's only message. In a client's DATA,
      * no more messages follow. In a server's DATA, the call ends with OK. */
     RPCRT__END = 1u << 1,
-    RPCRT__REFUSED = 1u << 2, /* STATUS: the handler was not and won't be run */
-    RPCRT__STAMPED = 1u << 3, /* CALL: a stamp precedes the metadata */
-    /* CALL: an earlier attempt may have run, but none before the stamp. */
-    RPCRT__RETRY = 1u << 4
+    RPCRT__REFUSED = 1u << 2 /* STATUS: the handler was not and won't be run */
+    /* CALL also has RPCRT__STAMPED and RPCRT__RETRY, of wire/call.h. */
 };
 
 #define RPCRT__STAMP_SIZE 8u
 /* The payload of an ASK or a GRANT: a u64 call, and u32 bytes. */
 #define RPCRT__ROOM_SIZE 12u
 #define RPCRT__ALLOW_SIZE 8u
-/* The cost of a single request that needs no allowance, and the first allowance of
- * each stream. */
-#define RPCRT__UNASKED_MAX (16u << 10)
 
 /* Protocol extensions that a peer supports: the bits of `features` in its HELLO. */
 enum rpcrt__feature {
@@ -111,87 +106,17 @@ struct rpcrt__hello {
 /* The size of the fixed part of a CALL frame's payload. Any stamp, the metadata
  * and the request's first bytes follow that part. */
 #define RPCRT__CALL_SIZE 16u
-struct rpcrt__call_open {
-    uint64_t call;
-    uint16_t json;       /* bits of enum rpcrt__json; 0: binary messages */
-    uint8_t stamp_flags; /* RPCRT__STAMPED and RPCRT__RETRY */
-    bool predates_drain; /* serve it even if a drain has begun meanwhile */
-    bool is_probe;       /* /healthz or /readyz makes the call */
-    uint64_t stamp;      /* valid with RPCRT__STAMPED */
-    /* A server's HTTP port sets this instead of `timeout_ms`, because it may open a
-     * call long after its headers have arrived. 0: no deadline. */
-    uint64_t deadline_ns;
-    uint32_t timeout_ms; /* time left until the deadline; 0: no deadline */
-    uint32_t message_size;
-    uint32_t metadata_size;
-    uint16_t n_metadata;
-    const uint8_t *metadata;
-    const char *user_agent; /* a server's HTTP header, or NULL */
-    const uint8_t *data;
-    uint32_t data_size;
-    /* `transcoder` and `reply_field` are valid only with RPCRT__JSON_ROUTE. */
-    const struct rpcrt__transcoder *transcoder;
-    /* the only field of the reply to send; NULL: the whole reply */
-    const ProtobufCFieldDescriptor *reply_field;
-};
 
-/* Flags of a call that uses JSON or a REST route. The native protocol has no
- * such calls. */
-enum rpcrt__json {
-    RPCRT__JSON = 1u << 0,
-    RPCRT__JSON_STRICT = 1u << 1,   /* reject unknown fields */
-    RPCRT__JSON_ROUTE = 1u << 3,    /* a REST route: see transcoder.h */
-    RPCRT__JSON_NUMBERS = 1u << 4,  /* print enums as numbers */
-    RPCRT__JSON_DEFAULTS = 1u << 5, /* print fields that have their default
-                                       value */
-    RPCRT__JSON_BINARY = 1u << 6,   /* a route replies with protobuf */
-    RPCRT__JSON_RAW = 1u << 7, /* a route replies with an HttpBody's data */
-    /* For an AI model (MCP): print the .proto's names and all fields, redact
-     * sensitive fields, and accept objects that are quoted as strings. */
-    RPCRT__JSON_FOR_MODEL = 1u << 2,
-    RPCRT__JSON_PROTO_NAMES = 1u << 8 /* print the .proto's names */
-};
-
-/* A part of a message. A DATA frame's payload is the size of the whole message,
- * if the message starts in that frame, followed by the message's next bytes. */
-struct rpcrt__data {
-    uint64_t call;
-    bool starts;
-    bool ends; /* no message follows */
-    uint32_t message_size;
-    uint32_t size;
-    const uint8_t *bytes;
-};
+/* A DATA frame's payload is the size of the whole message, if the message starts in
+ * that frame, followed by the message's next bytes. */
 
 /* The size of the fixed part of a STATUS frame's payload. The error message,
  * metadata and details follow that part. */
 #define RPCRT__STATUS_SIZE 16u
-struct rpcrt__status {
-    uint64_t call;
-    bool refused;       /* no handler was or will be run */
-    bool maybe_refused; /* an HTTP peer claims that, without proof */
-    bool unsent;        /* the call never left an HTTP client's queue */
-    uint8_t code;
-    uint8_t origin;
-    uint16_t n_metadata;
-    uint32_t text_size;
-    uint32_t metadata_size;
-    uint32_t details_size;
-    uint32_t retry_after_ms; /* from HTTP's Retry-After, or 0; not in a frame */
-    const uint8_t *text;
-    const uint8_t *metadata;
-    const uint8_t *details;
-};
 
 /* The size of the fixed part of a HEADERS frame's payload. The metadata follows
  * that part. */
 #define RPCRT__HEADERS_SIZE 4u
-struct rpcrt__headers {
-    uint64_t call;
-    uint16_t n_metadata;
-    const uint8_t *metadata;
-    uint32_t metadata_size;
-};
 
 /* -- numbers --------------------------------------------------------------- */
 

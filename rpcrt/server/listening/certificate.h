@@ -4,7 +4,7 @@
 #ifndef RPCRT_SERVER_LISTENING_CERTIFICATE_H
 #define RPCRT_SERVER_LISTENING_CERTIFICATE_H
 
-#include "transport/link.h"
+#include "tls/peer.h"
 
 struct rpcrt__certificate {
     const char *name; /* common name, stored in this block; or NULL */

@@ -1,5 +1,5 @@
 /*
- * Chooses the transport for a server's address; transport/link.h defines what a transport is.
+ * Chooses the transport for a server's address; server/link.h defines what a transport is.
  * A server has one port for each of its transports.
  */
 #include "core/alloc.h"
@@ -11,7 +11,7 @@
 #include "server/protocol.h"
 #include "server/server.h"
 #include "text/scheme.h"
-#include "transport/host.h"
+#include "server/host.h"
 #include "wire/protobuf/details.h"
 #include "wire/schema/transcoder.h"
 #include <rpcrt/transport.h>

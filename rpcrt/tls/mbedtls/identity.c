@@ -8,7 +8,7 @@
 #include "core/keep_loaded.h"
 #include "core/random.h"
 #include "tls/x509/settings.h"
-#include "transport/host.h"
+#include "core/host.h"
 
 #include <errno.h>
 #include <mbedtls/pk.h>

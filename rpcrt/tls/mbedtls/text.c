@@ -5,7 +5,7 @@
  */
 #include "tls/mbedtls/internal.h"
 #include "tls/tap.h"
-#include "transport/link.h"
+#include "tls/peer.h"
 
 #include <mbedtls/net_sockets.h>
 #include <mbedtls/x509.h>

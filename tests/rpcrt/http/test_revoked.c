@@ -6,7 +6,7 @@
 #include "rpcrt/http/ground.h"
 #include "support/daemon.h"
 #include "support/port.h"
-#include "transport/link.h"
+#include "native/nng/link.h"
 
 #include <openssl/ssl.h>
 #include <poll.h>

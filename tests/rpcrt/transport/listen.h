@@ -4,7 +4,7 @@
 #ifndef TESTS_TRANSPORT_LISTEN_H
 #define TESTS_TRANSPORT_LISTEN_H
 
-#include "transport/link.h"
+#include "native/nng/link.h"
 #include <string.h>
 
 static inline enum rpcrt_code

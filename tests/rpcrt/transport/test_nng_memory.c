@@ -3,7 +3,7 @@
  */
 #include "core/asan.h"
 #include "core/timer.h"
-#include "transport/link.h"
+#include "native/nng/link.h"
 
 #include <criterion/criterion.h>
 #include <string.h>

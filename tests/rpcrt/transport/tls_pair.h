@@ -7,7 +7,7 @@
 
 #include "rpcrt/transport/listen.h"
 #include "support/scope.h"
-#include "transport/link.h"
+#include "native/nng/link.h"
 #include <pthread.h>
 
 #define TLS_PAIR_PATIENCE_MS 20000
