@@ -12,7 +12,7 @@
  */
 #define _GNU_SOURCE /* prlimit() */
 #include "kv/v1/kv.client.h"
-#include "tests/rpcrt/transport/raw.h"
+#include "tests/rpcrt/native/transport/raw.h"
 #include "tests/support/daemon.h"
 #include "tests/support/probe.h"
 #include "tests/support/tokens.h"

@@ -15,7 +15,7 @@ cp -R idl/. rpcrt/googleapis/google "$dir"
 cp "${PROTO:-/usr/include}/protobuf-c/protobuf-c.proto" "$dir/protobuf-c"
 # These have defaults, maps, and options that are split or out of order.
 mkdir -p "$dir/other/v1"
-for file in tests/idl/support/sample.proto tests/idl/support/sample2.proto tests/rpcrt/routes/shop.proto; do
+for file in tests/idl/support/sample.proto tests/idl/support/sample2.proto tests/rpcrt/http/routes/shop.proto; do
     { cat $file && grep -q rpcrt/v1/options $file || echo 'import "rpcrt/v1/options.proto";'; } >"$dir/other/v1/${file##*/}"
 done
 cd "$dir"

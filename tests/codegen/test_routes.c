@@ -37,7 +37,7 @@ Test(routes, bad_rules_are_warnings_unless_routes_are_asked_for)
 
 Test(routes, a_bad_http_status_is_an_error_at_its_option)
 {
-    generate_with("comments", "-Itests/rpcrt/routes bad_status.proto");
+    generate_with("comments", "-Itests/rpcrt/http/routes bad_status.proto");
     cr_expect_eq(result.status, 1);
     cr_expect_str_eq(result.text,
                      "--rpcrt_out: bad_status.proto:9:5: Bad.Move: "

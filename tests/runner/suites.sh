@@ -23,7 +23,7 @@ fi
 
 fuzzers=$(printf '%s\n' tests/fuzz/fuzz_*.c | sed 's|.*/fuzz_||; s/\.c$//')
 # The folders that rules.mk makes criterion programs of.
-folders=$(printf '%s\n' tests/*/*.c tests/*/*/*.c | sed 's|/[^/]*$||' | sort -u |
+folders=$(printf '%s\n' tests/*/*.c tests/*/*/*.c tests/rpcrt/*/*/*.c | sed 's|/[^/]*$||' | sort -u |
     grep -vE '^tests/(support|fuzz|bench|course|lessons|packaging|pages|platforms|released|styles)(/|$)' |
     sed 's|^tests/contract/|contract-|; s|.*/||')
 

@@ -25,7 +25,7 @@
  * steps above it come out of the server's overdraft. With a set limit, or without
  * overdraft left, the mark is two steps below the limit. Only real bytes count, and
  * those that have been granted. Unlike a loan, an overdraft is never recalled.
- * tests/rpcrt/credits/test_room.c searches for deadlocks.
+ * tests/rpcrt/native/credits/test_room.c searches for deadlocks.
  *
  *   who asks                         who is told when there is room
  *   x_reply(), rpcrt_ctx_writable()  the handler, or its callback

@@ -3,7 +3,7 @@
  */
 #include "clients/proxy/passage.h"
 
-#include "rpcrt/transport/raw.h"
+#include "rpcrt/native/transport/raw.h"
 #include "support/port.h"
 
 static void

@@ -3,7 +3,7 @@
  */
 #include "clients/proxy/passage.h"
 
-#include "rpcrt/transport/raw.h"
+#include "rpcrt/native/transport/raw.h"
 
 /* No fault here delays a message by so much; a busy machine may. */
 #define MUCH_MS 5000

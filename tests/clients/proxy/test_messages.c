@@ -4,7 +4,7 @@
  */
 #include "clients/proxy/passage.h"
 
-#include "rpcrt/transport/raw.h"
+#include "rpcrt/native/transport/raw.h"
 
 /* A silent peer is found soon. */
 static const struct rpcrt_channel_options quick = {

@@ -8,7 +8,7 @@
 #include "support/dial.h"
 #include "support/program.h"
 #include "proxy/v1/proxy.client.h"
-#include "rpcrt/transport/raw.h"
+#include "rpcrt/native/transport/raw.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>

@@ -12,19 +12,19 @@ if [ "${1-}" = node ]; then
 fi
 for folder in "$here/python" "$here/../../examples" "$here/../../bench" \
     "$here/../../lessons" "$here/../../course" "$here/../../kv/alarms" \
-    "$here/../../evolution" "$here/../../rpcrt/routes" "$here/../../codegen/routes" \
-    "$here/../../rpcrt/random-codec" \
+    "$here/../../evolution" "$here/../../rpcrt/http/routes" "$here/../../codegen/routes" \
+    "$here/../../rpcrt/wire/random-codec" \
     "$here/../../../rpcrt/packaging/man" "$here/../../../rpcrt/packaging/site"; do
     (cd "$folder" && mypy --cache-dir "$out/mypy" .)
 done
 (cd "$here/../../runner" && mypy --strict --cache-dir "$out/mypy" run.py evidence.py \
     ../lint/compile_commands.py ../lint/pointers.py ../rpcrt/callbacks/kinds.py ../lint/tidy.py ../codegen/schemas.py ../pages/docs.py ../pages/call_path.py \
-    ../packaging/checksums.py ../packaging/upgrades.py ../pages/idl_*.py ../released/idl.py ../released/once.py ../rpcrt/once/model.py \
+    ../packaging/checksums.py ../packaging/upgrades.py ../pages/idl_*.py ../released/idl.py ../released/once.py ../rpcrt/client/once/model.py \
     ../interop/nginx_module.py)
 (cd "$here/../../packaging/histories" && mypy --strict --cache-dir "$out/mypy" .)
 (cd "$here/../../bindings" && example=../../rpcrt/examples/foreign/binding.py &&
     mypy --strict --cache-dir "$out/mypy" . "$example" && pyflakes3 . "$example")
-(cd "$here/../../rpcrt/loads" && mypy --strict --cache-dir "$out/mypy" .)
+(cd "$here/../../rpcrt/server/loads" && mypy --strict --cache-dir "$out/mypy" .)
 (cd "$here/../operation" && mypy --strict --cache-dir "$out/mypy" . && pyflakes3 .)
 (cd "$here/../../scale" && mypy --strict --cache-dir "$out/mypy" .)
 (cd "$here/../../course" && MYPYPATH=solutions mypy --strict --cache-dir "$out/mypy" handout/start)

@@ -1,5 +1,5 @@
 // Call each method of the example document service through nginx's cache.
-// tests/rpcrt/routes/cached.py generates api.ts, and passes nginx's URL.
+// tests/rpcrt/http/routes/cached.py generates api.ts, and passes nginx's URL.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import * as api from "./api.js";

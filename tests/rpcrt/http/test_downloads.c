@@ -1,6 +1,6 @@
 /*
  * Downloads: HEAD, the end of a body with a length, and slow readers.
- * tests/rpcrt/ctx has the rules for a download's headers.
+ * tests/rpcrt/server/ctx has the rules for a download's headers.
  */
 #include "http/scripted.server.h"
 #include "rpcrt/http/ground.h"

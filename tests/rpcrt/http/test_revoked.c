@@ -7,6 +7,7 @@
 #include "support/daemon.h"
 #include "support/port.h"
 #include "native/nng/link.h"
+#include "native/wire/native.h"
 
 #include <openssl/ssl.h>
 #include <poll.h>

@@ -1,5 +1,5 @@
 /*
- * REST routes when each allocation fails once. tests/rpcrt/routes has their rules.
+ * REST routes when each allocation fails once. tests/rpcrt/http/routes has their rules.
  */
 #include "http/shelf.server.h"
 #include "rpcrt/http/ground.h"

@@ -4,7 +4,7 @@
  */
 #include "rpcrt/stalls/rig.h"
 
-#include "rpcrt/protocol/spawn.h"
+#include "rpcrt/native/protocol/spawn.h"
 #include "support/faulty_alloc.h"
 #include "support/threads.h"
 

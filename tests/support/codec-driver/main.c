@@ -1,5 +1,5 @@
 /*
- * codec-driver: run messages through every public path of the codec, for tests/rpcrt/random-codec.
+ * codec-driver: run messages through every public path of the codec, for tests/rpcrt/wire/random-codec.
  *
  *   codec-driver LIBRARY   generated code, whose symbol `schema` points to a struct rpcrt_file
  *

@@ -1,5 +1,5 @@
 /*
- * One load of tests/rpcrt/loads/run.py, whose class Load explains the settings.
+ * One load of tests/rpcrt/server/loads/run.py, whose class Load explains the settings.
  * main.c is the client, and server.c runs in its child.
  */
 #ifndef TESTS_SUPPORT_LOAD_H

@@ -1,5 +1,5 @@
 /*
- * The server of tests/rpcrt/routes. It serves the services of a descriptor set, and
+ * The server of tests/rpcrt/http/routes. It serves the services of a descriptor set, and
  * returns what each handler received in the headers x-method and x-seen-bin.
  *
  *   routes-server SET [off | lax | snake | secret] [METHOD ROUTE BODY]...

@@ -1,0 +1,48 @@
+/*
+ * A full mailbox tells other people's clients to try again.
+ */
+#include "tests/rpcrt/actor/actors/system.h"
+
+#include "core/busy.h"
+#include <pthread.h>
+#include <rpcrt/details.h>
+#include <unistd.h>
+
+static void *
+hold_ben(void *channel)
+{
+    (void)account_do_hold(channel, "ben", 0);
+    return NULL;
+}
+
+Test(try_later, is_the_advice_of_a_full_mailbox, .timeout = 60)
+{
+    const struct rpcrt_actor_options options = {.full = RPCRT_ACTOR_REFUSE,
+                                                .mailbox_max = 1};
+    Test__Actors__PayRequest request = TEST__ACTORS__PAY_REQUEST__INIT;
+    uint64_t delay_ms = 0;
+    pthread_t holder;
+
+    NODE_ON(node, NULL, &options, 0);
+    ACTOR_CALL(first, node.channel, "ben", 60000);
+    ACTOR_CALL(second, node.channel, "ben", 60000);
+    struct rpcrt_call *refused = first;
+
+    cr_assert_eq(pthread_create(&holder, NULL, hold_ben, node.channel), 0);
+    while (!atomic_load(&account_held)) {
+        (void)usleep(1000);
+    }
+    /* Either call may get the mailbox's one place. */
+    request.amount = 1;
+    account_pay_start(first, &request, NULL, NULL);
+    account_pay_start(second, &request, NULL, NULL);
+    while (rpcrt_call_wait(refused, 10) != RPCRT_OK) {
+        refused = refused == first ? second : first;
+    }
+    cr_expect_eq(rpcrt_call_code(refused), RPCRT_RESOURCE_EXHAUSTED);
+    cr_expect(rpcrt_call_retry_info(refused, &delay_ms), "%s",
+              rpcrt_call_message(refused));
+    cr_expect_eq(delay_ms, RPCRT__BUSY_MS);
+    atomic_store(&account_release, true);
+    (void)pthread_join(holder, NULL);
+}
