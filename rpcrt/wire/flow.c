@@ -18,12 +18,6 @@ piece_of(struct rpcrt__list *node)
     return RPCRT__ELEMENT(node, struct rpcrt__piece, node);
 }
 
-static size_t
-cost_of(const struct rpcrt__piece *piece)
-{
-    return (size_t)piece->size + RPCRT__MESSAGE_COST;
-}
-
 static void
 free_all(struct rpcrt__list *pieces)
 {
@@ -147,7 +141,7 @@ void
 rpcrt__outflow_add(struct rpcrt__outflow *flow, struct rpcrt__piece *piece)
 {
     rpcrt__list_append(&flow->pieces, &piece->node);
-    flow->queued += cost_of(piece);
+    flow->queued += rpcrt__piece_cost(piece);
     /* The limit follows the window only here. If it rose while the application
      * is blocked on a full queue, nothing would wake the application. */
     if (flow->high_rtt) {
@@ -195,87 +189,7 @@ rpcrt__outflow_next_cost(const struct rpcrt__outflow *flow)
     return rpcrt__list_empty(&flow->pieces) ||
                    piece_of(flow->pieces.next)->started
                ? 0
-               : cost_of(piece_of(flow->pieces.next));
-}
-
-/* Write a DATA frame's header, followed by the message's size if the message
- * starts here. Sets `*size` to the number of message bytes that fit. Returns
- * the position for those bytes, or NULL if too few fit. */
-static uint8_t *
-put_head(const struct rpcrt__piece *piece, uint64_t call, bool is_last,
-         uint8_t *at, const uint8_t *end, uint32_t *size)
-{
-    uint32_t start = piece->started ? 0 : 4;
-    uint32_t rest = piece->size - piece->done;
-    unsigned flags = piece->started ? 0 : RPCRT__START;
-
-    if (!rpcrt__fit((size_t)(end - at), RPCRT__FRAME_SIZE + start, rest,
-                    size)) {
-        return NULL;
-    }
-    if (*size == rest && is_last) {
-        flags |= RPCRT__END;
-    }
-    at = rpcrt__put_frame(at, RPCRT__FRAME_DATA, (uint8_t)flags, 0, call,
-                          start + *size);
-    return start > 0 ? rpcrt__put_u32(at, piece->size) : at;
-}
-
-struct rpcrt__piece *
-rpcrt__outflow_next(struct rpcrt__outflow *flow)
-{
-    struct rpcrt__list *node = rpcrt__list_take(&flow->pieces);
-
-    return node == NULL ? NULL : piece_of(node);
-}
-
-void
-rpcrt__outflow_taken(struct rpcrt__outflow *flow, struct rpcrt__piece *piece,
-                     uint32_t size)
-{
-    piece->done += size;
-    flow->queued -= size;
-    if (piece->done == piece->size) {
-        flow->queued -= RPCRT__MESSAGE_COST;
-        if (!flow->retain_sent) {
-            rpcrt__piece_free(piece);
-        }
-    } else {
-        rpcrt__list_prepend(&flow->pieces, &piece->node);
-    }
-}
-
-uint8_t *
-rpcrt__outflow_put(struct rpcrt__outflow *flow, uint64_t call, bool with_end,
-                   uint8_t *at, const uint8_t *end, struct rpcrt__gaps *gaps)
-{
-    bool end_due = with_end && flow->closed;
-    struct rpcrt__piece *piece;
-    uint32_t size;
-
-    if (rpcrt__list_empty(&flow->pieces)) {
-        if ((size_t)(end - at) < RPCRT__FRAME_SIZE) {
-            return NULL;
-        }
-        flow->end_sent = true;
-        return rpcrt__put_frame(at, RPCRT__FRAME_DATA, RPCRT__END, 0, call, 0);
-    }
-    piece = piece_of(flow->pieces.next);
-    end_due = end_due && piece->node.next == &flow->pieces;
-    at = put_head(piece, call, end_due, at, end, &size);
-    if (at == NULL) {
-        return NULL;
-    }
-    if (!piece->started) {
-        piece->started = true;
-        flow->window -= (int64_t)cost_of(piece);
-    }
-    rpcrt__put_payload(at, piece->bytes + piece->done, size, piece->share,
-                       gaps);
-    flow->end_sent = end_due && piece->done + size == piece->size;
-    (void)rpcrt__outflow_next(flow);
-    rpcrt__outflow_taken(flow, piece, size);
-    return at + size;
+               : rpcrt__piece_cost(piece_of(flow->pieces.next));
 }
 
 /* -- receiving ------------------------------------------------------------- */
@@ -356,8 +270,8 @@ begin_message(struct rpcrt__inflow *flow, const struct rpcrt__data *data,
         (size > RPCRT__IN_PLACE_MIN && !rpcrt__heap_is_checked &&
          !flow->copies_strings &&
          rpcrt__is_one_string(flow->type, size, data->bytes, data->size));
-    flow->left -= (int64_t)cost_of(flow->partial);
-    flow->buffered += cost_of(flow->partial);
+    flow->left -= (int64_t)rpcrt__piece_cost(flow->partial);
+    flow->buffered += rpcrt__piece_cost(flow->partial);
     return RPCRT_OK;
 }
 
@@ -410,8 +324,8 @@ rpcrt__inflow_take(struct rpcrt__inflow *flow)
     if (node == NULL) {
         return NULL;
     }
-    flow->buffered -= cost_of(piece_of(node));
-    flow->owed += (uint32_t)cost_of(piece_of(node));
+    flow->buffered -= rpcrt__piece_cost(piece_of(node));
+    flow->owed += (uint32_t)rpcrt__piece_cost(piece_of(node));
     return piece_of(node);
 }
 
@@ -462,15 +376,4 @@ rpcrt__inflow_grant(struct rpcrt__inflow *flow)
     flow->left += owed;
     flow->owed = 0;
     return owed;
-}
-
-uint8_t *
-rpcrt__inflow_put_grant(struct rpcrt__inflow *flow, uint64_t call, uint8_t *at,
-                        const uint8_t *end)
-{
-    if ((size_t)(end - at) < RPCRT__FRAME_SIZE + 4) {
-        return NULL;
-    }
-    at = rpcrt__put_frame(at, RPCRT__FRAME_WINDOW, 0, 0, call, 4);
-    return rpcrt__put_u32(at, rpcrt__inflow_grant(flow));
 }

@@ -1,6 +1,6 @@
 /*
  * Flow control for one direction of a stream: the queue of messages between the
- * application and a call's frames, and the window that keeps a fast sender from
+ * application and the protocol, and the window that keeps a fast sender from
  * flooding a slow receiver. There is no I/O here, and the lock that guards the
  * call guards its flows.
  *
@@ -8,7 +8,7 @@
  * message while the window is above 0, and then sends all of it, which can take
  * the window below 0. So a message larger than the window gets through, and a
  * receiver buffers at most the window plus one message. The receiver grants
- * consumed bytes again with WINDOW frames.
+ * consumed bytes again.
  *
  * If only a few messages fit into the window, the sender stalls often. So a
  * window of the default size grows to hold four messages, or two very large
@@ -21,8 +21,8 @@
 #include "core/arena.h"
 #include "core/error.h"
 #include "core/list.h"
-#include "wire/gaps.h"
-#include "native/wire/native.h"
+#include "core/share.h"
+#include "wire/call.h"
 #include "wire/rtt.h"
 
 #include <protobuf-c/protobuf-c.h>
@@ -51,6 +51,12 @@ struct rpcrt__piece {
 struct rpcrt__piece *rpcrt__piece_new(uint32_t size);
 void rpcrt__piece_free(struct rpcrt__piece *piece); /* `piece` may be NULL */
 
+static inline size_t
+rpcrt__piece_cost(const struct rpcrt__piece *piece)
+{
+    return (size_t)piece->size + RPCRT__MESSAGE_COST;
+}
+
 /* Pass a received piece to the arena that its message will be unpacked into, if a large
  * value can stay in place. Read `bytes` and `size` first. Returns the piece if the caller
  * still has to free it, or else NULL. */
@@ -77,7 +83,7 @@ struct rpcrt__outflow {
     bool high_rtt;     /* the round-trip time is high, so `queued_max` follows
                           the window */
     bool closed;       /* the application will add no more messages */
-    bool end_sent;     /* the END flag has been sent */
+    bool end_sent;     /* the stream's end has been sent */
     bool retain_sent;  /* the caller, not the flow, frees each piece after it is
                           sent */
 };
@@ -100,30 +106,44 @@ enum rpcrt_code rpcrt__outflow_grant(struct rpcrt__outflow *flow,
                                      uint32_t bytes,
                                      struct rpcrt__error *ret_error);
 
-/* Return true if a DATA frame can be sent. With `with_end`, a pending END flag
- * counts too. Clients always pass true. A server passes true only if its call
- * ends with OK and needs no STATUS frame. */
+/* Return true if there is data to send. With `with_end`, the stream's pending
+ * end counts too. Clients always pass true. A server passes true only if its call
+ * ends with OK and needs no separate status. */
 bool rpcrt__outflow_ready(const struct rpcrt__outflow *flow, bool with_end);
 
-/* Return the cost of the message that the next DATA frame would begin, or 0. */
+/* Return the cost of the next message to send, or 0 if none is queued or it
+ * has already begun. */
 size_t rpcrt__outflow_next_cost(const struct rpcrt__outflow *flow);
 
-/* Remove and return the first queued message, or NULL if there is none.
- * Transports without native frames use this, and then call
- * rpcrt__outflow_taken(). */
-struct rpcrt__piece *rpcrt__outflow_next(struct rpcrt__outflow *flow);
+/* Remove and return the first queued message, or NULL if there is none. After
+ * sending some of it, call rpcrt__outflow_taken(). */
+static inline struct rpcrt__piece *
+rpcrt__outflow_next(struct rpcrt__outflow *flow)
+{
+    struct rpcrt__list *node = rpcrt__list_take(&flow->pieces);
+
+    return node == NULL ? NULL
+                        : RPCRT__ELEMENT(node, struct rpcrt__piece, node);
+}
+
 /* Record that `size` more bytes of a piece from rpcrt__outflow_next() were
  * sent. An unfinished piece returns to the head of the queue. A finished piece
  * is freed, unless `retain_sent` is set. */
-void rpcrt__outflow_taken(struct rpcrt__outflow *flow,
-                          struct rpcrt__piece *piece, uint32_t size);
-
-/* Write the next DATA frame of a flow that is ready. With `with_end`, the
- * stream's last frame gets the END flag. Returns the end of the frame, or NULL
- * if too little space is left before `end`. `gaps` may be NULL. */
-uint8_t *rpcrt__outflow_put(struct rpcrt__outflow *flow, uint64_t call,
-                            bool with_end, uint8_t *at, const uint8_t *end,
-                            struct rpcrt__gaps *gaps);
+static inline void
+rpcrt__outflow_taken(struct rpcrt__outflow *flow, struct rpcrt__piece *piece,
+                     uint32_t size)
+{
+    piece->done += size;
+    flow->queued -= size;
+    if (piece->done == piece->size) {
+        flow->queued -= RPCRT__MESSAGE_COST;
+        if (!flow->retain_sent) {
+            rpcrt__piece_free(piece);
+        }
+    } else {
+        rpcrt__list_prepend(&flow->pieces, &piece->node);
+    }
+}
 
 /* -- receiving ------------------------------------------------------------- */
 
@@ -149,9 +169,9 @@ void rpcrt__inflow_fini(struct rpcrt__inflow *flow);
 
 /* Add a received part of a message. Returns RESOURCE_EXHAUSTED, which ends the
  * call, if the message exceeds `size_max` or if out of memory. Returns
- * INVALID_ARGUMENT, which ends the session, if any data follows END, or if a
+ * INVALID_ARGUMENT, which ends the session, if any data follows the end, or if a
  * message starts inside another or beyond the window, has more bytes than
- * announced, or is incomplete at END. */
+ * announced, or is incomplete at the end. */
 enum rpcrt_code rpcrt__inflow_data(struct rpcrt__inflow *flow,
                                    const struct rpcrt__data *data,
                                    size_t size_max,
@@ -169,15 +189,10 @@ struct rpcrt__piece *rpcrt__inflow_take(struct rpcrt__inflow *flow);
 void rpcrt__inflow_grow(struct rpcrt__inflow *flow, uint32_t size,
                         uint64_t round_trip_ns, size_t growth_max);
 
-/* Return true if enough bytes are owed to justify a WINDOW frame. */
+/* Return true if enough bytes are owed to justify a grant. */
 bool rpcrt__inflow_owes(const struct rpcrt__inflow *flow);
 
 /* Grant all bytes that are owed to the sender, and return their number. */
 uint32_t rpcrt__inflow_grant(struct rpcrt__inflow *flow);
-
-/* Write a WINDOW frame that grants all owed bytes. Returns the end of the
- * frame, or NULL if it doesn't fit. */
-uint8_t *rpcrt__inflow_put_grant(struct rpcrt__inflow *flow, uint64_t call,
-                                 uint8_t *at, const uint8_t *end);
 
 #endif

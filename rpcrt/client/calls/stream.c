@@ -12,6 +12,7 @@
 #include "core/lock.h"
 #include "core/thread.h"
 #include "core/wait.h"
+#include "native/wire/flow_frames.h"
 #include "wire/protobuf/pack.h"
 #include "wire/protobuf/packable.h"
 #include "wire/protobuf/unpack.h"
