@@ -1,19 +1,13 @@
-/*
- * OpenSSL as the engine of tls+tcp://. It uses the contexts and connections of the HTTP transports,
- * with settings that suit the native protocol.
- */
-#include "tls/engine.h"
+#include "tls/openssl/engine.h"
 
-#include "http/library.h"
 #include "tls/openssl/openssl.h"
 #include "tls/openssl/tls.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
-#include <rpcrt/http.h>
-#include <rpcrt/transport.h>
 #include <stdio.h>
+#include <string.h>
 
 #define CIPHER_LIST_SIZE 1024u
 
@@ -210,9 +204,7 @@ conn_serials(void *conn)
     return http_secure_serials(conn);
 }
 
-/* -- engine selection ------------------------------------------------------ */
-
-static const struct rpcrt__tls_engine engine = {
+const struct rpcrt__tls_engine http_tls_engine = {
     .context_new = context_new,
     .context_free = http_tls_free,
     .context_renew = http_tls_renew,
@@ -228,26 +220,3 @@ static const struct rpcrt__tls_engine engine = {
     .peer = conn_peer,
     .serials = conn_serials,
 };
-
-const void *
-rpcrt_http_tls_engine(const void *host)
-{
-    /* A module with a private librpcrt finds this function in its host program. */
-    if (host != rpcrt_transport_host(RPCRT__HOST_VERSION)) {
-        return NULL;
-    }
-    http_host = host;
-    return &engine;
-}
-
-enum rpcrt_code
-rpcrt_tls_use_openssl(void)
-{
-    const struct rpcrt__host *host = rpcrt_transport_host(RPCRT__HOST_VERSION);
-
-    if (host == NULL) {
-        return RPCRT_FAILED_PRECONDITION;
-    }
-    http_host = host;
-    return host->tls_use(&engine);
-}
