@@ -11,6 +11,7 @@
 #define RPCRT_SERVER_LINK_H
 
 #include "core/error.h"
+#include "net/patience.h"
 #include "tls/identity.h"
 #include "tls/peer.h"
 #include "wire/call.h"
@@ -44,9 +45,6 @@ struct rpcrt__server_link_events {
      * its reason and peer. The line contains RPCRT__PEER_LEFT if the peer
      * merely disconnected. This may run inside open(), listen() or reply(). */
     void (*on_warning)(void *arg, const char *line, bool handshake);
-    /* Announce a TLS handshake, on a thread of `handshakes`. This may read files, and
-     * renew the identities. May be NULL. */
-    void (*on_handshake)(void *arg);
     /* Report a connection that was closed at once. `why` names the exhausted
      * resource. */
     void (*on_rejected)(void *arg, const char *peer, const char *why);
@@ -78,14 +76,6 @@ struct rpcrt__server_link_options {
 };
 
 struct rpcrt__socket_access;
-
-/* Which adopted sockets may wait for a call without a time limit. */
-struct rpcrt__patience {
-    bool with_unix;
-    bool with_all;
-    unsigned max; /* of a native listener's, before their greeting */
-    const atomic_bool *is_over; /* the server drains */
-};
 
 struct rpcrt__listen_options {
     const char *address;

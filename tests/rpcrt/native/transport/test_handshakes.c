@@ -113,7 +113,7 @@ on_rejected(void *arg, const char *peer, const char *why)
 static void
 begin(unsigned max, bool one_thread)
 {
-    static const struct rpcrt__server_link_events events = {
+    static const struct rpcrt__handshake_events events = {
         .on_warning = on_warning, .on_rejected = on_rejected};
     struct rpcrt__error error;
 
