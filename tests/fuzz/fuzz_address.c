@@ -4,6 +4,7 @@
  */
 #include "core/trace.h"
 #include "http/address.h"
+#include "native/nng/link.h"
 #include "text/scheme.h"
 
 #include <rpcrt/trace.h>

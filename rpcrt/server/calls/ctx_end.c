@@ -8,6 +8,7 @@
  */
 #include "server/sessions/session.h"
 
+#include "native/wire/native.h"
 #include "server/calls/stream.h"
 
 static const struct rpcrt__cut timed_out = {.code = RPCRT_DEADLINE_EXCEEDED,

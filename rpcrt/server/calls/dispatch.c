@@ -10,7 +10,7 @@
  * 5. The interceptors see the result (rpcrt__ctx_complete()).
  *
  * If the handler returns RPCRT_LATER, rpcrt_ctx_finish() takes the last two
- * steps, on any thread. session_write.c then sends the reply.
+ * steps, on any thread. The session's protocol then sends the reply.
  */
 #include "server/sessions/session.h"
 
@@ -20,6 +20,7 @@
 #include "core/member.h"
 #include "core/stack.h"
 #include "core/thread.h"
+#include "native/wire/native.h"
 #include "server/calls/codec.h"
 #include "server/calls/mistakes.h"
 #include "server/calls/stream.h"

@@ -4,6 +4,7 @@
 #include "server/sessions/session.h"
 
 #include "core/busy.h"
+#include "native/wire/native.h"
 #include "server/calls/stream.h"
 #include <string.h>
 

@@ -4,6 +4,7 @@
 #include "tls/handshakes.h"
 
 #include "core/clock.h"
+#include "tls/peer.h"
 
 #include <criterion/criterion.h>
 #include <fcntl.h>
