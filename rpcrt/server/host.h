@@ -8,6 +8,7 @@
 #include "server/link.h"
 #include "tls/handshakes.h"
 
+struct rpcrt__json_steps;
 struct rpcrt_server;
 
 /* The result of rpcrt_transport_server_host(): the functions that only servers
@@ -19,7 +20,7 @@ struct rpcrt__server_host {
                                 void *context, struct rpcrt__error *ret_error);
     void *(*port_context)(const struct rpcrt_server *server,
                           const struct rpcrt__server_transport *transport);
-    /* The server's TLS handshake queue; see handshakes.h. */
+    /* The server's TLS handshake queue; see tls/handshakes.h. */
     void (*handshakes_add)(struct rpcrt__handshakes *queue,
                            struct rpcrt__handshaker *handshaker, int fd);
     enum rpcrt__shed (*handshakes_shed)(struct rpcrt__handshakes *queue);

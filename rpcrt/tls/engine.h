@@ -31,7 +31,7 @@ struct rpcrt__tls_stream {
 struct rpcrt__tls_engine {
     /* The context functions. A context holds an identity's certificates. They
      * correspond to rpcrt__tls_identity_new() and the related functions in
-     * link.h. */
+     * identity.h. */
     enum rpcrt_code (*context_new)(const struct rpcrt_tls *tls, bool server,
                                    struct rpcrt__error *ret_error,
                                    void **ret_context);

@@ -1,5 +1,6 @@
 /*
- * What a transport and its TLS engine know of a connection's other end.
+ * What a transport and its TLS engine know of a connection's other end, and
+ * their words for one that fails to finish the handshake.
  */
 #ifndef RPCRT_TLS_PEER_H
 #define RPCRT_TLS_PEER_H

@@ -7,6 +7,8 @@
 #include <protobuf-c/protobuf-c.h>
 #include <stdint.h>
 
+struct rpcrt__transcoder;
+
 /* The cost of a single request that needs no allowance, and the first allowance of
  * each stream. */
 #define RPCRT__UNASKED_MAX (16u << 10)
@@ -47,7 +49,7 @@ struct rpcrt__call_open {
 enum rpcrt__json {
     RPCRT__JSON = 1u << 0,
     RPCRT__JSON_STRICT = 1u << 1,   /* reject unknown fields */
-    RPCRT__JSON_ROUTE = 1u << 3,    /* a REST route: see transcoder.h */
+    RPCRT__JSON_ROUTE = 1u << 3,    /* a REST route: see schema/transcoder.h */
     RPCRT__JSON_NUMBERS = 1u << 4,  /* print enums as numbers */
     RPCRT__JSON_DEFAULTS = 1u << 5, /* print fields that have their default
                                        value */
@@ -59,7 +61,7 @@ enum rpcrt__json {
     RPCRT__JSON_PROTO_NAMES = 1u << 8 /* print the .proto's names */
 };
 
-/* A part of a message. */
+/* A part of a message. `message_size` is that of the whole, and valid with `starts`. */
 struct rpcrt__data {
     uint64_t call;
     bool starts;

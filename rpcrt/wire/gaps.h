@@ -1,5 +1,5 @@
 /*
- * The gaps of a native message: large payloads that have their space in its
+ * The gaps of an outgoing message: large payloads that have their space in its
  * body, but haven't been copied there. The transport sends them from where they
  * were packed, and fills only the gaps that the socket doesn't accept at once.
  */

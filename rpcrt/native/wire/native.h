@@ -3,7 +3,7 @@
  * docs/protocol.md specifies the format.
  *
  * A transport message is a header followed by frames. All numbers are little
- * endian.
+ * endian. The structs for CALL, DATA, STATUS and HEADERS are in wire/call.h.
  */
 #ifndef RPCRT_NATIVE_WIRE_NATIVE_H
 #define RPCRT_NATIVE_WIRE_NATIVE_H
