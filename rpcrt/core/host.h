@@ -10,8 +10,7 @@
 #include "core/thread.h"
 #include <pthread.h>
 
-/* Raise this whenever a struct changes that the two libraries share: here, in server/host.h,
- * client/link.h and tls/engine.h, and in the headers that they include. */
+/* Raise this whenever a struct changes here, in server/host.h or in a link.h. */
 #define RPCRT__HOST_VERSION 35u
 
 struct rpcrt__tls_engine;

@@ -113,6 +113,7 @@ yes http/runtime/session.h    includes server/sessions/session.h
 no  http/runtime/session.h    includes client/link.h
 yes http/runtime/connection.h includes client/channel.h
 no  http/runtime/connection.h includes server/link.h
+no  http/runtime              includes server/link.h
 no  http/runtime              includes native/wire/native.h
 no  http/runtime              includes http/library.h
 no  http/runtime              includes nghttp2/nghttp2.h
