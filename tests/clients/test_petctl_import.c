@@ -196,11 +196,13 @@ Test(petctl, names_only_an_ignored_column_and_only_once, .timeout = 60)
     EXPECT_IN(front.result.err, "row 3: column G has no heading");
 }
 
-/* Check that the shop's newest pet has a case's price and description. Then
+/* Check that the shop's newest pet has a case's price and description, and
+ * its id if it has one: a derived id must never change. Then
  * remove it, so that the next case may use its name. */
 static void
 expect_newest(struct front *front, const json_t *one)
 {
+    const json_t *id = json_object_get(one, "id");
     json_t *pet;
 
     EXPECT_EXIT(
@@ -213,6 +215,8 @@ expect_newest(struct front *front, const json_t *one)
             json_equal(json_object_get(pet, "description"),
                        json_object_get(one, "description")),
         "%s", front->result.out);
+    cr_expect(id == nullptr || json_equal(json_object_get(pet, "id"), id), "%s",
+              front->result.out);
     EXPECT_EXIT(
         front, 0,
         PETCTL(front, "remove", json_string_value(json_object_get(pet, "id"))));

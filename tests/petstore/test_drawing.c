@@ -91,6 +91,16 @@ Test(drawing, pets_look_as_they_always_did)
     }
 }
 
+/* The seed reads an id as unsigned bytes, whatever the sign of `char`. */
+Test(drawing, an_id_with_high_bytes_looks_as_it_always_did)
+{
+    uint64_t hash = UINT64_C(14695981039346656037);
+    char svg[SHOP_DRAWING_SIZE];
+
+    hash_add(&hash, svg, shop_draw("cat", "Zo\xc3\xab", false, svg));
+    cr_expect_eq(hash, UINT64_C(0x05fe2c03ffa653af), "0x%016" PRIx64, hash);
+}
+
 Test(drawing, a_species_that_nobody_drew_comes_in_a_box)
 {
     char box[SHOP_DRAWING_SIZE];

@@ -6,7 +6,7 @@ import { readFile } from "node:fs/promises";
 export async function sheetsCheck(page, currency) {
   const field = page.getByLabel("Rows, including the header row");
   const sheets = JSON.parse(await readFile(new URL("sheets.json", import.meta.url), "utf8"));
-  for (const { currency: own = "EUR", sheet: text, fault, pageFault = fault, warning, minor, description } of sheets) {
+  for (const { currency: own = "EUR", sheet: text, fault, pageFault = fault, warning, minor, description, id } of sheets) {
     if (own !== currency) continue;
     await field.fill(""); // or the previous message could pass for this one
     await field.fill(text);
@@ -19,6 +19,7 @@ export async function sheetsCheck(page, currency) {
       .then(() => page.getByRole("button", { name: "Save 1 row" }).click())]);
     const { pet } = request.postDataJSON();
     assert.deepEqual([pet.price.minor, pet.description], [String(minor), description], text);
+    if (id) assert.equal(pet.id, id, text);
     await page.getByText("1 row saved.").waitFor();
   }
   if (currency !== "JOD") return;
