@@ -3,6 +3,7 @@
 #include "common/ids.h"
 
 #include <inttypes.h>
+#include <rpcrt/fnv.inc>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -85,23 +86,13 @@ read_newest(struct common_work *work, const struct common_timeline *list,
     return position_of(list, page.records[0].key);
 }
 
-static uint32_t
-hash_text(const char *text)
-{
-    uint32_t hash = 2166136261u;
-
-    for (; *text != '\0'; text++) {
-        hash = (hash ^ (unsigned char)*text) * 16777619u;
-    }
-    return hash;
-}
-
 int64_t
 common_sequence_next(struct common_sequence *sequence, struct common_work *work,
                      const struct common_timeline *list, int64_t clock_value)
 {
     const size_t n_slots = sizeof(sequence->reads) / sizeof(sequence->reads[0]);
-    uint32_t hash = hash_text(list->prefix);
+    uint32_t hash =
+        rpcrt__fnv32(RPCRT__FNV32_START, list->prefix, strlen(list->prefix));
     uint32_t tick = (uint32_t)(common_monotonic_ms() / COMMON_SEQUENCE_TICK_MS);
     uint64_t read = (uint64_t)hash << 32 | tick;
     atomic_ullong *slot = &sequence->reads[hash % n_slots];

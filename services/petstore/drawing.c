@@ -12,6 +12,7 @@
 
 #include "common/web.h"
 
+#include <rpcrt/fnv.inc>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,7 +47,7 @@ static const struct {
 static uint32_t
 seed_of(const char *id)
 {
-    uint32_t hash = 2166136261u;
+    uint32_t hash;
     unsigned i;
 
     for (i = 0; i < N_OF(chosen); i++) {
@@ -54,9 +55,7 @@ seed_of(const char *id)
             return chosen[i].number;
         }
     }
-    for (; *id != '\0'; id++) {
-        hash = (hash ^ (uint8_t)*id) * 16777619u;
-    }
+    hash = rpcrt__fnv32(RPCRT__FNV32_START, id, strlen(id));
     hash = (hash ^ hash >> 16) * 2246822507u;
     return hash ^ hash >> 13;
 }

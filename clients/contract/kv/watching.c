@@ -4,6 +4,7 @@
  */
 #include "contract/kv/watching.h"
 
+#include <rpcrt/fnv.inc>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,13 +43,7 @@ wrong(struct watching *watching, const char *format, ...)
 static uint64_t
 hash_of(const ProtobufCBinaryData *bytes)
 {
-    uint64_t hash = UINT64_C(14695981039346656037);
-    size_t i;
-
-    for (i = 0; i < bytes->len; i++) {
-        hash = (hash ^ bytes->data[i]) * UINT64_C(1099511628211);
-    }
-    return hash;
+    return rpcrt__fnv64(RPCRT__FNV64_START, bytes->data, bytes->len);
 }
 
 /* Return the model's entry for a key, adding an entry with version 0 if there
