@@ -116,7 +116,7 @@ def check(top: Path, system: str) -> list[str]:
     run(top / 'bill', 'mkdir own && protoc --rpcrt_out=own bill.proto money.proto')
     link('host', '-Ibill/own host.c bill/size.c bill/own/*.c -lorder')
     expect(f'{system}: what an old library packs in a program with new code', start('host'), '11 11')
-    if system == 'make':  # It has given the new library another soname.
+    if system != 'meson':  # It has given the new library another soname.
         start('sharer')
     else:
         # The linker's order decides which of the library's symbols the loader misses first.

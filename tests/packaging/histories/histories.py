@@ -199,7 +199,7 @@ class Project:
         outcome = ("is the same" if got == before else "is refused" if not got or not got.client
                    else "starts, and then lacks a symbol" if got.status == 127
                    else "crashes" if got.status else "has other results")
-        has_new_soname = raised or (self.build.system == "make" and self.build.installs)
+        has_new_soname = raised or (self.build.system != "meson" and self.build.installs)
         is_right = outcome.startswith("is ") or (outcome.startswith("starts") and not has_new_soname)
         (step.notes if is_right else step.faults).append(
             f"c: version {'raised' if raised else 'not raised'}: the old {who} {outcome}")
