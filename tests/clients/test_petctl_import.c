@@ -196,9 +196,9 @@ Test(petctl, names_only_an_ignored_column_and_only_once, .timeout = 60)
     EXPECT_IN(front.result.err, "row 3: column G has no heading");
 }
 
-/* Check that the shop's newest pet has a case's price and description, and
- * its id if it has one: a derived id must never change. Then
- * remove it, so that the next case may use its name. */
+/* Check that the shop's newest pet has a case's price and description, and its
+ * id if the case gives one. Then remove the pet, so that the next case may use
+ * its name. */
 static void
 expect_newest(struct front *front, const json_t *one)
 {
