@@ -401,6 +401,19 @@ is_grpc(const struct http_exchange *exchange)
     return type != NULL && rpcrt__ascii_same_n(type, "application/grpc", 16);
 }
 
+/* Return true if a page that the request may see comes before the route `rule`. Ask
+ * with the widest view first, which spares most requests the search for their own. */
+static bool
+is_hidden(const struct http_exchange *exchange, const char *method,
+          const char *path, size_t size, const struct rpcrt__rule *rule)
+{
+    const struct http_port *port = exchange->conn->port;
+
+    return http_page_hides(port, HTTP_VIEW_ADMIN, method, path, size, rule) &&
+           http_page_hides(port, http_page_view(exchange), method, path, size,
+                           rule);
+}
+
 bool
 http_rest_find(const struct http_routes *routes, struct http_exchange *exchange,
                struct http_rejection *why)
@@ -421,7 +434,7 @@ http_rest_find(const struct http_routes *routes, struct http_exchange *exchange,
     i = choose(routes, &url, method, &first);
     rule = i < routes->n ? &routes->list[i].rule : NULL;
     if (first == routes->n ||
-        http_page_hides(port, method, path, (size_t)(url.end - path), rule)) {
+        is_hidden(exchange, method, path, (size_t)(url.end - path), rule)) {
         return false;
     }
     if (rule == NULL) {

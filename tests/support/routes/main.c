@@ -188,6 +188,8 @@ add_http(struct rpcrt_server *server, const struct rpcrt_service *service,
         (!secret || rpcrt_http_set_secret(server, SECRET) == RPCRT_OK) &&
         rpcrt_http_add_page(server, "/metrics", RPCRT_HTTP_LOCAL, page, NULL) ==
             RPCRT_OK &&
+        rpcrt_http_add_page(server, "/ready", RPCRT_HTTP_ADMIN, page, NULL) ==
+            RPCRT_OK &&
         rpcrt_http_add_page(server, "/site/", RPCRT_HTTP_PUBLIC, page, NULL) ==
             RPCRT_OK;
 

@@ -136,7 +136,7 @@ CASES: list[Case] = [
     ("OPTIONS /v1/pets/7", {"origin": "https://app.example", "access-control-request-method": "PATCH"}, None, 204, "PATCH"),
     ("GET /v1/pets/7", {"host": "other.example"}, None, 421, "PERMISSION_DENIED"),
     ("GET /metrics", {}, None, 200, "a page"),
-    ("GET /metrics", {"via": "proxy"}, None, 404, "this machine"),
+    ("GET /metrics", {"via": "proxy"}, None, 200, "x-method: /shop.Shop/File"),
     ("GET /openapi.json", {}, None, 200, "openapi"),
     ("GET /site/a", {}, None, 200, "a page"),
     ("GET /site/api/a", {}, None, "File", {"name": "a"}),
@@ -265,14 +265,16 @@ def check(port: int, case: Case, pool: Any, http2: bool) -> bool:
 def check_warnings(program: str, schema: str) -> None:
     """Check that the log names the routes that pages hide, and no others."""
     hidden = {"Feed": "GET /metrics", "Files": "GET /{name=site/*}", "Search": "POST /rpc/a", "GetPet": "* /site/{id}"}
-    routes = {**hidden, "Put": "PUT /site/{id}", "Tag": "GET /site/tags/{id}"}
+    local = {"Feed", "Search"}
+    routes = {**hidden, "Watch": "GET /ready", "Put": "PUT /site/{id}", "Tag": "GET /site/tags/{id}"}
     words = [word for method, route in routes.items() for word in (method, route, "")]
     with tempfile.TemporaryFile("w+") as log:
         with serve(program, schema, "off", *words, log=log):
             pass
         log.seek(0)
-        warned = re.findall(r"a page hides the route (.*) of /shop.Shop/(\w+):", log.read())
-    assert {method: route for route, method in warned} == hidden, warned
+        warned = re.findall(r"a page hides the route (.*) of /shop.Shop/(\w+)( from local clients)?:", log.read())
+    assert {method: route for route, method, _ in warned} == hidden, warned
+    assert {method for _, method, is_local in warned if is_local} == local, warned
 
 
 def check_crossed_names(program: str, folder: str) -> None:
