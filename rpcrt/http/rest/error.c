@@ -1,12 +1,14 @@
 /*
- * Writes the errors of REST routes: as JSON following Google's AIP-193, or as a
- * binary google.rpc.Status.
+ * Writes the errors of REST routes: as JSON following Google's AIP-193, in the
+ * program's own format, or as a binary google.rpc.Status.
  */
 #include "http/rest/rest.h"
 
 #include "http/server/error_details.h"
 #include "http/text.h"
 #include "wire/call.h"
+#include <stdarg.h>
+#include <stdio.h>
 
 /* Field numbers of google.rpc.Status and google.protobuf.Any. */
 enum { STATUS_CODE = 1, STATUS_MESSAGE = 2, STATUS_DETAILS = 3 };
@@ -76,30 +78,132 @@ add_binary(struct http_buffer *out, const struct rpcrt__status *status)
     return added;
 }
 
+/* Append the details as a JSON array. */
+static bool
+add_details(struct http_buffer *json, const struct rpcrt_server *server,
+            const struct rpcrt__status *status)
+{
+    struct rpcrt__fields details = details_of(status), any;
+    bool added = http_add_text(json, "[");
+
+    for (bool first = true;
+         added && rpcrt__fields_find(&details, STATUS_DETAILS, &any);
+         first = false) {
+        added = (first || http_add_text(json, ",")) &&
+                add_detail(json, server, any);
+    }
+    return added && http_add_text(json, "]");
+}
+
+static bool
+add_googles(struct http_buffer *out, const struct rpcrt_http_error *error)
+{
+    char scratch[HTTP_DIGITS_SIZE];
+
+    return http_add_text(out, "{\"error\":{\"code\":") &&
+           http_add_text(out, http_digits(error->http_status, 0, scratch)) &&
+           http_add_text(out, ",\"status\":\"") &&
+           http_add_text(out, rpcrt_code_name(error->code)) &&
+           http_add_text(out, "\",\"message\":") &&
+           http_add_text(out, error->message_json) &&
+           (strcmp(error->details_json, "[]") == 0 ||
+            (http_add_text(out, ",\"details\":") &&
+             http_add_text(out, error->details_json))) &&
+           http_add_text(out, "}}");
+}
+
+/* -- the program's format -------------------------------------------------- */
+
+struct rpcrt_http_error_body {
+    struct http_buffer *out;
+    bool failed;
+};
+
+void
+rpcrt_http_error_printf(struct rpcrt_http_error_body *body, const char *format,
+                        ...)
+{
+    va_list arguments;
+    char *text;
+    int size;
+
+    va_start(arguments, format);
+    size = vsnprintf(NULL, 0, format, arguments);
+    va_end(arguments);
+    text = size < 0 ? NULL
+                    : (char *)http_buffer_reserve(body->out, (size_t)size + 1);
+    if (text == NULL) {
+        body->failed = true;
+        return;
+    }
+    va_start(arguments, format);
+    (void)vsnprintf(text, (size_t)size + 1, format, arguments);
+    va_end(arguments);
+    /* JSON can have a line break only where a space means the same. */
+    while ((text = strpbrk(text, "\r\n")) != NULL) {
+        *text = ' ';
+    }
+    http_buffer_extend(body->out, (size_t)size);
+}
+
+enum rpcrt_code
+rpcrt_http_set_error_format(struct rpcrt_server *server,
+                            rpcrt_http_error_fn *fn, void *arg)
+{
+    struct http_settings *settings = http_settings_find(server);
+
+    if (settings == NULL || settings->opened) {
+        return http_host == NULL
+                   ? RPCRT_FAILED_PRECONDITION
+                   : http_settings_fail(
+                         RPCRT_FAILED_PRECONDITION,
+                         "set the error format after rpcrt_http_enable(), and "
+                         "before listening");
+    }
+    settings->error_fn = fn;
+    settings->error_arg = arg;
+    return RPCRT_OK;
+}
+
+/* -- choosing the format --------------------------------------------------- */
+
+static bool
+add_json(struct http_buffer *out, const struct http_settings *settings,
+         const struct rpcrt_http_error *error)
+{
+    struct rpcrt_http_error_body body = {.out = out};
+    size_t size = http_buffer_size(out);
+
+    if (settings->error_fn != NULL) {
+        settings->error_fn(settings->error_arg, error, &body);
+    }
+    return !body.failed &&
+           (http_buffer_size(out) > size || add_googles(out, error));
+}
+
 bool
 http_rest_add_error(struct http_buffer *out,
                     const struct http_exchange *exchange,
                     const struct rpcrt__status *status, unsigned http_status)
 {
-    struct rpcrt__fields details = details_of(status), any;
-    char scratch[HTTP_DIGITS_SIZE];
-    bool first = true;
+    const struct http_settings *settings = exchange->conn->port->settings;
+    struct http_buffer message = {}, details = {};
     bool added;
 
     if ((exchange->parsed.route & RPCRT__JSON_BINARY) != 0) {
         return add_binary(out, status);
     }
-    added =
-        http_add_text(out, "{\"error\":{\"code\":") &&
-        http_add_text(out, http_digits(http_status, 0, scratch)) &&
-        http_add_text(out, ",\"status\":\"") &&
-        http_add_text(out, rpcrt_code_name((enum rpcrt_code)status->code)) &&
-        http_add_text(out, "\",\"message\":") &&
-        http_add_json_string(out, status->text, status->text_size);
-    for (; added && rpcrt__fields_find(&details, STATUS_DETAILS, &any);
-         first = false) {
-        added = http_add_text(out, first ? ",\"details\":[" : ",") &&
-                add_detail(out, exchange->conn->port->settings->server, any);
-    }
-    return added && http_add_text(out, first ? "}}" : "]}}");
+    added = http_add_json_string(&message, status->text, status->text_size) &&
+            http_buffer_add(&message, "", 1) &&
+            add_details(&details, settings->server, status) &&
+            http_buffer_add(&details, "", 1) &&
+            add_json(out, settings,
+                     &(struct rpcrt_http_error){
+                         .code = (enum rpcrt_code)status->code,
+                         .http_status = http_status,
+                         .message_json = (const char *)message.bytes,
+                         .details_json = (const char *)details.bytes});
+    http_buffer_free(&message);
+    http_buffer_free(&details);
+    return added;
 }

@@ -138,6 +138,7 @@ http_schema_open(struct http_port *port, struct rpcrt__error *ret_error)
     rpcrt__schema_init(&schema, &http_heap);
     schema.proto_names = port->settings->options.routes &&
                          port->settings->options.routes_proto_names;
+    schema.own_errors = port->settings->error_fn != NULL;
     code = describe(port, &schema, ret_error);
     rpcrt__schema_fini(&schema);
     return code;

@@ -214,7 +214,13 @@ rpcrt__openapi_put_error_schemas(struct rpcrt__schema_text *text,
                                  bool has_routes)
 {
     put_connect_error(text);
-    if (has_routes) {
+    if (has_routes && text->schema->own_errors) {
+        /* A schema without a type allows any JSON. */
+        rpcrt__schema_put_object(text, "rest.Error");
+        rpcrt__schema_put_text(text, "description",
+                               "An error in the server's own format.");
+        close_all(text, 1);
+    } else if (has_routes) {
         put_rest_error(text);
     }
 }

@@ -46,6 +46,7 @@ rpcrt__schema_init(struct rpcrt__schema *schema, ProtobufCAllocator *allocator)
     schema->allocator = allocator;
     schema->n_files = 0;
     schema->proto_names = false;
+    schema->own_errors = false;
     schema->indexed = false;
     rpcrt__json_buffer_init(&schema->items, allocator);
     rpcrt__json_buffer_init(&schema->comments, allocator);

@@ -60,6 +60,7 @@ const struct place places[] = {
     {"drain",           server_reach, ON_DRAIN,        BIT(SHUTDOWN), ANY | OWN_SERVER, 0, 0},
     {"page",            server_reach, ON_PAGE,         CALM | BIT(SHUTDOWN_MEANWHILE), SERVED, 0, BIT(GRPC)},
     {"page-reply",      server_reach, ON_PAGE_REPLY,   CALM | BIT(SHUTDOWN_MEANWHILE), SERVED, 0, BIT(GRPC)},
+    {"route-error",     server_reach, ON_ROUTE_ERROR,  CALM | BIT(SHUTDOWN_MEANWHILE), SERVED, 0, BIT(GRPC)},
 
     /* Actors */
     {"turn",            server_reach, ON_TURN,         EARLY, TURN, ACTORS, 0},

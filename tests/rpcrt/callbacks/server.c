@@ -75,12 +75,10 @@ tell_visitor(const void *bytes, size_t size)
 }
 
 static void
-get_page(void)
+get(const char *request)
 {
-    static const char get[] = "GET /page HTTP/1.1\r\nHost: localhost\r\n\r\n";
-
     visitor_fd = dial(strrchr(own.address, ':') + 1);
-    tell_visitor(get, strlen(get));
+    tell_visitor(request, strlen(request));
 }
 
 /* Double the timeout until a call reaches the server before it expires. */
@@ -143,7 +141,9 @@ provoke(void)
     const enum hook hook = trial.place->hook;
 
     if (hook == ON_PAGE || hook == ON_PAGE_REPLY) {
-        get_page();
+        get("GET /page HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    } else if (hook == ON_ROUTE_ERROR) {
+        get("GET /say?unknown=1 HTTP/1.1\r\nHost: localhost\r\n\r\n");
     } else if (hook == ON_PREFETCH) {
         visit_in_bursts();
     } else if (hook == ON_WRITABLE) {

@@ -91,6 +91,7 @@ enum hook {
     ON_PREFETCH,
     ON_PREPARE,
     ON_READY,
+    ON_ROUTE_ERROR,
     ON_SHUTDOWN,
     ON_SKIPPED_TYPE,
     ON_SPAN,

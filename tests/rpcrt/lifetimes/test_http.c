@@ -81,6 +81,15 @@ serve_page(void *arg, struct rpcrt_http_request *request)
 }
 
 static void
+write_error(void *, const struct rpcrt_http_error *error,
+            struct rpcrt_http_error_body *body)
+{
+    rpcrt_http_error_printf(body, "[%s,", brief(error->details_json));
+    spoil();
+    rpcrt_http_error_printf(body, "%s]", error->message_json);
+}
+
+static void
 add_pages(struct rpcrt_server *server)
 {
     COPIES(rpcrt_http_set_secret(server, brief(SECRET)));
@@ -88,6 +97,7 @@ add_pages(struct rpcrt_server *server)
                                serve_page, NULL));
     COPIES(rpcrt_http_add_route(server, GET, brief("GET /items/{text}"), NULL,
                                 brief("text")));
+    COPIES(rpcrt_http_set_error_format(server, write_error, NULL));
 }
 
 Test(http, copies_pages_and_routes)
@@ -102,6 +112,8 @@ Test(http, copies_pages_and_routes)
     expect_in(response, "\r\n\r\nhello");
     expect_in(fetch(rig.address, "/" SECRET "/items/cat", "", ""),
               "\r\n\r\n\"cat\"");
+    expect_in(fetch(rig.address, "/" SECRET "/items/a/b", "", ""),
+              "\r\n\r\n[[],\"no route has this path\"]");
 }
 
 Test(http, copies_origins)
