@@ -15,7 +15,7 @@ rpcctl=$built/release/bin/rpcctl
 # Major versions are pinned, so that a new one is tried on purpose. glibc 2.28 is the oldest that
 # rpcrt is tested with.
 packages='gcc_impl_linux-64=16 binutils_impl_linux-64=2 sysroot_linux-64=2.28
-    libprotobuf=6 protobuf-c=1 mbedtls=4 openssl=4 zlib=1'
+    libprotobuf=6 protobuf-c=1 mbedtls=4 openssl=4 zlib=1 zstd=1'
 # This package asks for OpenSSL 3, but only for its programs, which we don't run.
 nghttp2=libnghttp2=1
 # CMake runs with OpenSSL 3, so it gets an environment of its own.

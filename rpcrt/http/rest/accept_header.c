@@ -1,12 +1,9 @@
 #include "http/rest/accept_header.h"
 
 #include "core/ascii.h"
+#include "http/weight.h"
 
 #include <string.h>
-
-/* Weights are in thousandths. A type that the header doesn't cover weighs 0, so
- * it ranks above one with q=0. */
-enum { WEIGHT_REFUSED = -1, WEIGHT_FULL = 1000 };
 
 enum match { MATCH_NONE, MATCH_ANY, MATCH_APPLICATION, MATCH_EXACT };
 
@@ -16,47 +13,6 @@ struct offer {
     enum match match;
     int weight;
 };
-
-/* Parse a q value. Java's ".2" lacks the zero. A malformed value counts as 1. */
-static int
-parse_weight(const char *at)
-{
-    int weight = 0;
-
-    if (*at != '0' && *at != '.') {
-        return WEIGHT_FULL;
-    }
-    at += *at == '0';
-    at += *at == '.';
-    for (int unit = 100; unit > 0 && *at >= '0' && *at <= '9'; unit /= 10) {
-        weight += unit * (*at++ - '0');
-    }
-    return weight > 0 ? weight : WEIGHT_REFUSED;
-}
-
-/* Move `*rest` past a media range's parameters, and return its weight. */
-static int
-take_parameters(const char **rest)
-{
-    int weight = WEIGHT_FULL;
-    const char *at = *rest;
-
-    for (bool quoted = false; *at != '\0' && (quoted || *at != ','); at++) {
-        if (*at == '"') {
-            quoted = !quoted;
-        } else if (quoted) {
-            at += at[0] == '\\' && at[1] != '\0';
-        } else if (*at == ';') {
-            const char *name = at + 1 + strspn(at + 1, " \t");
-
-            if (rpcrt__ascii_same_n(name, "q=", 2)) {
-                weight = parse_weight(name + 2);
-            }
-        }
-    }
-    *rest = at;
-    return weight;
-}
 
 static void
 weigh(struct offer *offer, const char *range, size_t size, int weight)
@@ -91,7 +47,7 @@ http_accept_prefers(const struct http_fields *request, const char *type,
             int weight;
 
             at = range + size;
-            weight = take_parameters(&at);
+            weight = http_weight_take(&at);
             weigh(&json, range, size, weight);
             weigh(&other, range, size, weight);
         }

@@ -90,9 +90,16 @@ def add_for_version(suite: Suite, origin: str, version: str) -> None:
     def _():
         request = {"responseSize": 100_000, "responseCompressed": {"value": True}}
         packed = gzip.compress(json.dumps(request).encode())
-        reply = post(packed, {**JSON_TYPE, "content-encoding": "gzip"}, ["--compressed"])
+        reply = post(packed, {**JSON_TYPE, "content-encoding": "gzip", "accept-encoding": "gzip"}, ["--compressed"])
         expect(reply.status, 200)
         expect(reply.header("content-encoding"), "gzip")
+        expect(len(base64.b64decode(reply.json()["payload"]["body"])), 100_000)
+
+    @check("zstd for a client that accepts both")
+    def _():
+        request = json.dumps({"responseSize": 100_000}).encode()
+        reply = post(request, {**JSON_TYPE, "accept-encoding": "gzip, zstd"}, ["--compressed"])
+        expect(reply.header("content-encoding"), "zstd")
         expect(len(base64.b64decode(reply.json()["payload"]["body"])), 100_000)
 
     @check("each status with its HTTP status")
