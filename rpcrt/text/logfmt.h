@@ -31,6 +31,10 @@ void rpcrt__logfmt_add(struct rpcrt__logfmt *line, const char *format,
 void rpcrt__logfmt_add_text(struct rpcrt__logfmt *line, const char *key,
                             const char *text);
 
+/* Append text without quotes, and escape only its control characters. Fields that are
+ * already in logfmt stay as they are. */
+void rpcrt__logfmt_add_bare(struct rpcrt__logfmt *line, const char *text);
+
 /* Decode the value at `*at` in place, advance past it, and return it. A value
  * without quotes ends at any character in `ends`. `*ret_whole` is false if the
  * line ended first. NUL and short escapes such as \n become spaces. */

@@ -1,5 +1,6 @@
 /*
- * Logging: client and server interceptors that write one line per call.
+ * Logging: a log for stderr, and client and server interceptors that write one
+ * line per call.
  *
  *   served /kv.v1.Kv/Put code=NOT_FOUND us=142 in=31 out=0
  *   peer=tcp://127.0.0.1:40312 call_id=5f3a... msg="no key \"x\""
@@ -22,6 +23,22 @@
 #include <rpcrt/trace.h>
 
 RPCRT_BEGIN_DECLS
+
+/**
+ * Write a line to stderr, after the time in UTC and the level. Use this as the log
+ * of a server, actors or an exporter, as the fn of a logger, or for your own lines.
+ *
+ *   time=2026-01-31T12:00:00.123Z level=info served /kv.v1.Kv/Put code=OK ...
+ *
+ * It writes every level. Control characters are escaped as in JSON, and a line is cut
+ * to fit 4096 bytes. Each line takes one write() to descriptor 2, so the lines of
+ * several threads don't mix. That waits while a pipe is full. If it fails, the line is
+ * lost; it raises no SIGPIPE, and keeps errno.
+ *
+ * arg  ignored
+ */
+RPCRT_API void rpcrt_log_stderr(void *arg, enum rpcrt_log_level level,
+                                const char *line);
 
 struct rpcrt_logger {
     rpcrt_log_fn *fn;

@@ -1,7 +1,8 @@
 /*
  * Metrics for Prometheus: interceptors that count calls and measure their
  * latency. They work for clients and servers, and count by method and status
- * code. The output is in the Prometheus text format.
+ * code. The output is in the Prometheus text format. To serve it at /metrics,
+ * rpcrt_http_add_metrics() is all that a server needs.
  */
 #ifndef RPCRT_METRICS_H
 #define RPCRT_METRICS_H

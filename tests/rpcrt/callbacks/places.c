@@ -59,6 +59,7 @@ const struct place places[] = {
     {"shutdown",        server_reach, ON_SHUTDOWN,     BIT(SHUTDOWN), ANY | OWN_SERVER, 0, 0},
     {"drain",           server_reach, ON_DRAIN,        BIT(SHUTDOWN), ANY | OWN_SERVER, 0, 0},
     {"page",            server_reach, ON_PAGE,         CALM | BIT(SHUTDOWN_MEANWHILE), SERVED, 0, BIT(GRPC)},
+    {"own-metrics",     server_reach, ON_OWN_METRICS,  CALM | BIT(SHUTDOWN_MEANWHILE), SERVED, 0, BIT(GRPC)},
     {"page-reply",      server_reach, ON_PAGE_REPLY,   CALM | BIT(SHUTDOWN_MEANWHILE), SERVED, 0, BIT(GRPC)},
 
     /* Actors */

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -75,10 +76,12 @@ tell_visitor(const void *bytes, size_t size)
 }
 
 static void
-get_page(void)
+get_page(const char *path)
 {
-    static const char get[] = "GET /page HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    char get[100];
 
+    (void)snprintf(get, sizeof get,
+                   "GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n", path);
     visitor_fd = dial(strrchr(own.address, ':') + 1);
     tell_visitor(get, strlen(get));
 }
@@ -143,7 +146,9 @@ provoke(void)
     const enum hook hook = trial.place->hook;
 
     if (hook == ON_PAGE || hook == ON_PAGE_REPLY) {
-        get_page();
+        get_page("/page");
+    } else if (hook == ON_OWN_METRICS) {
+        get_page("/metrics");
     } else if (hook == ON_PREFETCH) {
         visit_in_bursts();
     } else if (hook == ON_WRITABLE) {

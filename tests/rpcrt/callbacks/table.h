@@ -86,6 +86,7 @@ enum hook {
     ON_METADATA,
     ON_METRICS,
     ON_NOT_SERVING,
+    ON_OWN_METRICS,
     ON_PAGE,
     ON_PAGE_REPLY,
     ON_PREFETCH,

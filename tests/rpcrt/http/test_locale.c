@@ -40,12 +40,29 @@ speak_turkish(void)
     cr_assert_neq(tolower('I'), 'i');
 }
 
+static char own_number[8];
+
+static void
+append(void *, struct rpcrt_http_metrics *page)
+{
+    rpcrt_http_metrics_format(page, "own %g", 0.5);
+    (void)snprintf(own_number, sizeof own_number, "%g", 0.5);
+}
+
 static void
 add_metrics(struct rpcrt_server *server)
 {
     struct rpcrt_server_interceptor counts = rpcrt_metrics_server(metrics);
 
     cr_assert_eq(rpcrt_server_add_interceptor(server, &counts), RPCRT_OK);
+}
+
+static void
+add_page(struct rpcrt_server *server)
+{
+    const struct rpcrt_http_metrics_options page = {.append = append};
+
+    cr_assert_eq(rpcrt_http_add_metrics(server, &page), RPCRT_OK);
 }
 
 static void
@@ -95,6 +112,19 @@ check_server(void)
 }
 
 static void
+check_page(void)
+{
+    struct answer answer;
+
+    GROUND(ground, &(struct ground_options){.before = add_page});
+    VISITOR(visitor, &ground);
+    visitor_say(&visitor, "GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    visitor_expect(&visitor, 200, &answer);
+    cr_expect_not_null(strstr(answer.body, "\nown 0.5\n"), "%s", answer.body);
+    cr_expect_str_eq(own_number, "0,5", "the program keeps its locale");
+}
+
+static void
 check_config(void)
 {
     const struct rpcrt_channel_options options = {
@@ -140,6 +170,7 @@ Test(http_locale, changes_nothing, .timeout = 120)
     cr_expect_not_null(strstr(printed, "grpc_code=\"Unavailable\""));
     cr_expect_not_null(strstr(printed, "le=\"0.0"));
     rpcrt_metrics_free(metrics);
+    check_page();
     check_config();
     check_numbers();
     (void)setlocale(LC_ALL, "C");

@@ -81,11 +81,22 @@ serve_page(void *arg, struct rpcrt_http_request *request)
 }
 
 static void
+append_metric(void *, struct rpcrt_http_metrics *page)
+{
+    rpcrt_http_metrics_format(page, "%s ", brief("own"));
+    rpcrt_http_metrics_write(page, brief("7"), 1);
+    spoil();
+}
+
+static void
 add_pages(struct rpcrt_server *server)
 {
+    struct rpcrt_http_metrics_options metrics = {.append = append_metric};
+
     COPIES(rpcrt_http_set_secret(server, brief(SECRET)));
     COPIES(rpcrt_http_add_page(server, brief("/page"), RPCRT_HTTP_PUBLIC,
                                serve_page, NULL));
+    COPIES(rpcrt_http_add_metrics(server, BRIEF(&metrics)));
     COPIES(rpcrt_http_add_route(server, GET, brief("GET /items/{text}"), NULL,
                                 brief("text")));
 }
@@ -100,6 +111,7 @@ Test(http, copies_pages_and_routes)
     expect_in(response, "x-made: here\r\n");
     expect_in(response, "text/x-own");
     expect_in(response, "\r\n\r\nhello");
+    expect_in(fetch(rig.address, "/" SECRET "/metrics", "", ""), "\nown 7\n");
     expect_in(fetch(rig.address, "/" SECRET "/items/cat", "", ""),
               "\r\n\r\n\"cat\"");
 }
