@@ -249,7 +249,7 @@ common_certificates_log_due(const struct common_log *log, int64_t now_s)
 }
 
 struct column {
-    struct common_metrics *page;
+    struct rpcrt_http_metrics *page;
     const char *name;
     bool due;
 };
@@ -264,7 +264,7 @@ add_one(void *arg, const struct common_certificate *one)
 }
 
 void
-common_certificates_metrics(struct common_metrics *page)
+common_certificates_metrics(struct rpcrt_http_metrics *page)
 {
     struct column ends = {page, "rpcrt_certificate_expiry_timestamp_seconds",
                           false};

@@ -61,6 +61,6 @@ int64_t common_certificates_first_due(int64_t now_s);
  * Call this every second. */
 void common_certificates_log_due(const struct common_log *log, int64_t now_s);
 
-void common_certificates_metrics(struct common_metrics *page);
+void common_certificates_metrics(struct rpcrt_http_metrics *page);
 
 #endif

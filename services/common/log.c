@@ -4,17 +4,14 @@
  */
 #include "common/log.h"
 
-#include "text/logfmt.h"
+#include "text/log_head.h"
 
 #include <poll.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
-
-static const char *const level_names[] = {"error", "warning", "info", "debug"};
 
 struct line {
     char bytes[COMMON_LOG_LINE_SIZE];
@@ -31,48 +28,29 @@ static bool torn; /* the last line was only partly written */
 bool
 common_log_level_find(const char *name, enum rpcrt_log_level *ret_level)
 {
-    static const enum rpcrt_log_level levels[] = {
-        RPCRT_LOG_ERROR, RPCRT_LOG_WARNING, RPCRT_LOG_INFO, RPCRT_LOG_DEBUG};
-    size_t i;
-
-    for (i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {
-        if (strcmp(name, level_names[i]) == 0) {
-            *ret_level = levels[i];
+    for (unsigned level = RPCRT_LOG_ERROR; level <= RPCRT_LOG_DEBUG; level++) {
+        if (strcmp(name, rpcrt__log_level_name(level)) == 0) {
+            *ret_level = (enum rpcrt_log_level)level;
             return true;
         }
     }
     return false;
 }
 
-const char *
-common_log_level_name(enum rpcrt_log_level level)
-{
-    return level_names[level];
-}
-
 static void
 line_begin(struct line *line, const struct common_log *log,
            enum rpcrt_log_level level)
 {
-    struct timespec now = {0, 0};
-    struct tm utc;
-    char seconds[32] = "";
-
     line->logfmt = (struct rpcrt__logfmt){.text = line->bytes,
                                           .size = sizeof(line->bytes) - 1};
-    (void)clock_gettime(CLOCK_REALTIME, &now);
-    if (gmtime_r(&now.tv_sec, &utc) != NULL) {
-        (void)strftime(seconds, sizeof(seconds), "%Y-%m-%dT%H:%M:%S", &utc);
-    }
     if (log->journal) {
         /* syslog(3) priority of each level */
         static const char priorities[] = "3467";
 
         rpcrt__logfmt_add(&line->logfmt, "<%c>", priorities[level]);
     }
-    rpcrt__logfmt_add(&line->logfmt, "time=%s.%03ldZ level=%s program=%s",
-                      seconds, now.tv_nsec / 1000000, level_names[level],
-                      log->program);
+    rpcrt__log_head_add(&line->logfmt, level);
+    rpcrt__logfmt_add(&line->logfmt, " program=%s", log->program);
 }
 
 /* Write a line if that won't block, because a service must never wait for the

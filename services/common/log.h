@@ -3,9 +3,9 @@
  *
  *    time=2026-01-31T12:00:00.123Z level=info program=kvd msg="listening"
  *
- * Untrusted text is quoted and escaped, so lines can't be forged. A line that
- * can't be written at once is dropped, and the number of dropped lines is
- * logged when writing succeeds again.
+ * Untrusted text is quoted and escaped, so lines can't be forged. Unlike
+ * rpcrt_log_stderr(), this never waits: a line that can't be written at once is
+ * dropped, and the number of dropped lines is logged when writing succeeds again.
  */
 #ifndef SERVICES_COMMON_LOG_H
 #define SERVICES_COMMON_LOG_H
@@ -62,6 +62,5 @@ enum rpcrt_code common_log_calls(struct common_log *log,
 /* Look up the level named "error", "warning", "info" or "debug". Returns false
  * for any other name. */
 bool common_log_level_find(const char *name, enum rpcrt_log_level *ret_level);
-const char *common_log_level_name(enum rpcrt_log_level level);
 
 #endif

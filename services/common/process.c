@@ -71,7 +71,7 @@ files_count(void)
 }
 
 void
-common_process_metrics(struct common_metrics *page)
+common_process_metrics(struct rpcrt_http_metrics *page)
 {
     struct common_memory memory = common_process_memory();
     struct rlimit files = {0};

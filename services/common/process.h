@@ -25,6 +25,6 @@ void common_process_begin(void);
 
 /* Add the process metrics, under the standard names that Prometheus client
  * libraries use. */
-void common_process_metrics(struct common_metrics *page);
+void common_process_metrics(struct rpcrt_http_metrics *page);
 
 #endif

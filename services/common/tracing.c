@@ -44,7 +44,7 @@ common_tracing_begin(struct common_daemon *daemon)
 
 void
 common_tracing_metrics(const struct common_daemon *daemon,
-                       struct common_metrics *page)
+                       struct rpcrt_http_metrics *page)
 {
     struct rpcrt_otlp_stats stats;
 

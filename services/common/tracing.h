@@ -14,7 +14,7 @@ RPCRT_MUST_CHECK int common_tracing_begin(struct common_daemon *daemon);
 /* Add the counters of sent and dropped spans to `page`, if spans go to a
  * collector. */
 void common_tracing_metrics(const struct common_daemon *daemon,
-                            struct common_metrics *page);
+                            struct rpcrt_http_metrics *page);
 
 /* Send the remaining spans and free the exporter. Free the server and the
  * channels first. */

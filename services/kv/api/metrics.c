@@ -46,7 +46,7 @@ status_get(const struct kvs_service *service, struct kvs_status *ret_status)
 }
 
 static void
-add_commits(struct common_metrics *page, const struct kvs_sync *sync)
+add_commits(struct rpcrt_http_metrics *page, const struct kvs_sync *sync)
 {
     static const char name[] = "kvd_commit_seconds";
 
@@ -61,7 +61,7 @@ add_commits(struct common_metrics *page, const struct kvs_sync *sync)
 }
 
 static void
-add_store(struct common_metrics *page, const struct kvs_status *status)
+add_store(struct rpcrt_http_metrics *page, const struct kvs_status *status)
 {
     common_gauge(page, "kvd_store_revision", "The latest revision.",
                  (double)status->header.revision);
@@ -79,7 +79,7 @@ add_store(struct common_metrics *page, const struct kvs_status *status)
 
 /* Add the metrics of a local store and its disk. */
 static void
-add_own_store(struct common_metrics *page, const struct kvs_status *status)
+add_own_store(struct rpcrt_http_metrics *page, const struct kvs_status *status)
 {
     add_store(page, status);
     if (strcmp(status->engine, "memory") != 0) {
@@ -97,7 +97,7 @@ add_own_store(struct common_metrics *page, const struct kvs_status *status)
 }
 
 static void
-add_clients(struct common_metrics *page, const struct kvs_service *service)
+add_clients(struct rpcrt_http_metrics *page, const struct kvs_service *service)
 {
     common_gauge(page, "kvd_watchers", "Watches that are open.",
                  (double)kvs_hub_watchers(service->hub));
@@ -112,7 +112,7 @@ add_clients(struct common_metrics *page, const struct kvs_service *service)
 }
 
 static void
-add_cache(struct common_metrics *page, struct kvs_engine *cached)
+add_cache(struct rpcrt_http_metrics *page, struct kvs_engine *cached)
 {
     Kv__V1__CacheState state = KV__V1__CACHE_STATE__INIT;
 
@@ -131,7 +131,7 @@ add_cache(struct common_metrics *page, struct kvs_engine *cached)
 /* Add the metrics that flag members whose data was restored from an old copy,
  * or is in use by two processes. */
 static void
-add_duplicates(struct common_metrics *page, struct kvs_cluster *cluster,
+add_duplicates(struct rpcrt_http_metrics *page, struct kvs_cluster *cluster,
                const struct kvs_node_state *state)
 {
     static const char forgot[] = "kvd_cluster_member_forgot";
@@ -160,7 +160,7 @@ add_duplicates(struct common_metrics *page, struct kvs_cluster *cluster,
 /* Add the leader's metrics about the other members: silence, lag and stalled
  * replication. */
 static void
-add_members(struct common_metrics *page, const struct kvs_node_state *state)
+add_members(struct rpcrt_http_metrics *page, const struct kvs_node_state *state)
 {
     static const char silence[] = "kvd_cluster_member_silence_seconds";
     static const char lag[] = "kvd_cluster_member_lag_entries";
@@ -205,7 +205,7 @@ add_members(struct common_metrics *page, const struct kvs_node_state *state)
 }
 
 static void
-add_cluster(struct common_metrics *page, struct kvs_cluster *cluster)
+add_cluster(struct rpcrt_http_metrics *page, struct kvs_cluster *cluster)
 {
     struct kvs_node_state state;
     bool leads;
@@ -235,7 +235,7 @@ add_cluster(struct common_metrics *page, struct kvs_cluster *cluster)
  * promotion without them, the acknowledgement policy doesn't list them.
  * [monitor] */
 static void
-add_configured_replicas(struct common_metrics *page,
+add_configured_replicas(struct rpcrt_http_metrics *page,
                         const struct kvs_member *member, const char *name)
 {
     const char *of = member->options.of == NULL ? "" : member->options.of;
@@ -250,7 +250,7 @@ add_configured_replicas(struct common_metrics *page,
 
 /* Add the primary's metrics about each replica. [monitor] */
 static void
-add_followers(struct common_metrics *page, const struct kvs_member *member,
+add_followers(struct rpcrt_http_metrics *page, const struct kvs_member *member,
               uint64_t revision)
 {
     static const char connected[] = "kvd_replica_connected";
@@ -287,7 +287,7 @@ add_followers(struct common_metrics *page, const struct kvs_member *member,
 }
 
 static void
-add_member(struct common_metrics *page, struct kvs_member *member,
+add_member(struct rpcrt_http_metrics *page, struct kvs_member *member,
            struct kvs_header header)
 {
     bool confirms = kvs_member_confirms(member);
@@ -317,7 +317,7 @@ add_member(struct common_metrics *page, struct kvs_member *member,
 }
 
 void
-kvs_metrics_add(void *arg, struct common_metrics *page)
+kvs_metrics_add(void *arg, struct rpcrt_http_metrics *page)
 {
     const struct kvs_service *service = arg;
     struct kvs_status status;
