@@ -19,15 +19,6 @@ greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
     return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
-static void
-log_line(void *arg, enum rpcrt_log_level level, const char *line)
-{
-    (void)arg;
-    if (level <= RPCRT_LOG_INFO) {
-        fprintf(stderr, "%s\n", line);
-    }
-}
-
 /* Keep the server within 512 MiB. */
 static void
 limit_memory(struct rpcrt_server_options *options,
@@ -47,7 +38,7 @@ main(int argc, char **argv)
     struct rpcrt_server_options options = {
         .drain_delay_ms = 3000,   /* for load balancers to notice */
         .drain_timeout_ms = 6000, /* 9 s in all: Docker kills after 10 s */
-        .log = log_line,          /* to stderr */
+        .log = rpcrt_log_stderr,
     };
     struct rpcrt_http_options http = {0};
     struct rpcrt_health *health = NULL;

@@ -47,12 +47,6 @@ not_in_a_hurry(void *, struct rpcrt_ctx *ctx)
 }
 
 static void
-log_line(void *, enum rpcrt_log_level, const char *line)
-{
-    fprintf(stderr, "%s\n", line);
-}
-
-static void
 span_done(void *, const struct rpcrt_span *span)
 {
     char id[RPCRT_TRACEPARENT_SIZE];
@@ -91,7 +85,7 @@ chain_add(struct rpcrt_server *server, struct rpcrt_metrics *metrics)
 {
     static const char *const all[] = {"/grpc.reflection.v1.ServerReflection/",
                                       nullptr};
-    static struct rpcrt_logger logger = {.fn = log_line,
+    static struct rpcrt_logger logger = {.fn = rpcrt_log_stderr,
                                          .level = RPCRT_LOG_INFO};
     static struct rpcrt_tracer tracer = {.fn = span_done, .sample_one_in = 100};
     static struct rpcrt_auth auth = {.fn = check, .open = all};

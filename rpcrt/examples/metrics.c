@@ -3,75 +3,46 @@
  */
 #include "hello.server.h"
 #include <rpcrt/http.h>
-#include <rpcrt/metrics.h>
 #include <rpcrt/reflection.h>
 #include <rpcrt/rpcrt.h>
+#include <stdatomic.h>
 #include <stdio.h>
-#include <stdlib.h>
+#include <string.h>
+
+static atomic_size_t name_bytes;
 
 static enum rpcrt_code
 greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
+    name_bytes += strlen(request->name);
     reply->text = rpcrt_ctx_format(ctx, "Hello, %s!", request->name);
     return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
-static struct rpcrt_metrics *metrics;
-
 static void
-text_write(void *file, const char *text, size_t size)
+append(void *, struct rpcrt_http_metrics *page)
 {
-    fwrite(text, 1, size, file);
-}
-
-static void
-metrics_page(void *server, struct rpcrt_http_request *request)
-{
-    char *text = nullptr;
-    size_t size = 0;
-    FILE *file = open_memstream(&text, &size);
-
-    if (file != nullptr) {
-        rpcrt_metrics_print(metrics, text_write, file);
-        rpcrt_metrics_print_workers(server, text_write, file);
-        if (fclose(file) == 0) {
-            rpcrt_http_answer(request, 200, "text/plain; version=0.0.4", text,
-                              size);
-        }
-        free(text);
-    }
-}
-
-static enum rpcrt_code
-add_metrics(struct rpcrt_server *server)
-{
-    struct rpcrt_server_interceptor counter = rpcrt_metrics_server(metrics);
-    enum rpcrt_code code = rpcrt_server_add_interceptor(server, &counter);
-
-    if (code != RPCRT_OK) {
-        return code;
-    }
-    return rpcrt_http_add_page(server, "/metrics", RPCRT_HTTP_LOCAL,
-                               metrics_page, server);
+    rpcrt_http_metrics_format(page,
+                              "# HELP hello_name_bytes_total Names greeted.\n"
+                              "# TYPE hello_name_bytes_total counter\n"
+                              "hello_name_bytes_total %zu\n",
+                              atomic_load(&name_bytes));
 }
 
 int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
+    static const struct rpcrt_http_metrics_options metrics = {.append = append};
     struct rpcrt_server *server = nullptr;
     int failed = 1;
 
-    if (rpcrt_metrics_new(&metrics) != RPCRT_OK) {
-        fprintf(stderr, "metrics: no memory\n");
-        return 1;
-    }
     if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
         hello_serve(server, &service, nullptr) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
         rpcrt_http_enable(server, nullptr) != RPCRT_OK ||
-        add_metrics(server) != RPCRT_OK ||
+        rpcrt_http_add_metrics(server, &metrics) != RPCRT_OK ||
         rpcrt_server_listen(server, "http://127.0.0.1:0", nullptr) !=
             RPCRT_OK) {
         fprintf(stderr, "metrics: %s\n", rpcrt_last_error());
@@ -81,6 +52,5 @@ main(void)
         failed = rpcrt_server_run(server);
     }
     rpcrt_server_free(server);
-    rpcrt_metrics_free(metrics);
     return failed;
 }

@@ -6,10 +6,8 @@
 #include "hello.server.h"
 #include <rpcrt/health.h>
 #include <rpcrt/http.h>
-#include <rpcrt/metrics.h>
 #include <rpcrt/rpcrt.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 static enum rpcrt_code
 greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
@@ -18,39 +16,6 @@ greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
     (void)self;
     reply->text = rpcrt_ctx_format(ctx, "Hello, %s!", request->name);
     return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
-}
-
-static void
-text_write(void *file, const char *text, size_t size)
-{
-    fwrite(text, 1, size, file);
-}
-
-static void
-metrics_page(void *metrics, struct rpcrt_http_request *request)
-{
-    char *text = NULL;
-    size_t size = 0;
-    FILE *file = open_memstream(&text, &size);
-
-    if (file != NULL) {
-        rpcrt_metrics_print(metrics, text_write, file);
-        if (fclose(file) == 0) {
-            rpcrt_http_answer(request, 200, "text/plain; version=0.0.4", text,
-                              size);
-        }
-        free(text);
-    }
-}
-
-static bool
-add_metrics(struct rpcrt_server *server, struct rpcrt_metrics *metrics)
-{
-    struct rpcrt_server_interceptor counter = rpcrt_metrics_server(metrics);
-
-    return rpcrt_server_add_interceptor(server, &counter) == RPCRT_OK &&
-           rpcrt_http_add_page(server, "/metrics", RPCRT_HTTP_LOCAL,
-                               metrics_page, metrics) == RPCRT_OK;
 }
 
 static bool
@@ -71,10 +36,10 @@ main(int argc, char **argv)
 {
     static const struct hello_service service = {.greet = greet};
     static const struct rpcrt_server_options options = {
+        .log = rpcrt_log_stderr,
         .drain_delay_ms = 3000,      /* for the cluster to notice */
         .memory_bytes_max = 64 << 20 /* beyond it, clients are told to retry */
     };
-    struct rpcrt_metrics *metrics = NULL;
     struct rpcrt_health *health = NULL;
     struct rpcrt_server *server = NULL;
     int failed = 1;
@@ -83,13 +48,12 @@ main(int argc, char **argv)
         fputs("usage: pod https://HOST:PORT http://HOST:PORT\n", stderr);
         return 2;
     }
-    if (rpcrt_metrics_new(&metrics) != RPCRT_OK ||
-        rpcrt_server_new(&options, &server) != RPCRT_OK ||
+    if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
         hello_serve(server, &service, NULL) != RPCRT_OK ||
         rpcrt_health_new(&health) != RPCRT_OK ||
         rpcrt_health_serve(server, health) != RPCRT_OK ||
         rpcrt_http_enable(server, NULL) != RPCRT_OK ||
-        !add_metrics(server, metrics) ||
+        rpcrt_http_add_metrics(server, NULL) != RPCRT_OK ||
         !listen_twice(server, argv[1], argv[2])) {
         fprintf(stderr, "pod: %s\n", rpcrt_last_error());
     } else {
@@ -100,6 +64,5 @@ main(int argc, char **argv)
     }
     rpcrt_server_free(server);
     rpcrt_health_free(health);
-    rpcrt_metrics_free(metrics);
     return failed;
 }

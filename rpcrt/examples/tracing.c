@@ -17,12 +17,6 @@ greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
     return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
-static void
-log_line(void *, enum rpcrt_log_level, const char *line)
-{
-    fprintf(stderr, "%s\n", line);
-}
-
 static int
 serve(struct rpcrt_tracer *tracer)
 {
@@ -48,7 +42,8 @@ serve(struct rpcrt_tracer *tracer)
 static int
 serve_and_log(void)
 {
-    struct rpcrt_logger logger = {.fn = log_line, .level = RPCRT_LOG_INFO};
+    struct rpcrt_logger logger = {.fn = rpcrt_log_stderr,
+                                  .level = RPCRT_LOG_INFO};
     struct rpcrt_tracer tracer = {.fn = rpcrt_logger_span, .arg = &logger};
 
     return serve(&tracer);
@@ -58,7 +53,7 @@ static int
 serve_and_export(const char *url)
 {
     struct rpcrt_otlp_options options = {.default_service = "hello",
-                                         .log = log_line};
+                                         .log = rpcrt_log_stderr};
     struct rpcrt_tracer tracer;
     struct rpcrt_otlp *otlp;
     int failed;

@@ -1,17 +1,10 @@
 /* Log each call of a server to stderr. */
 #include <rpcrt/logging.h>
-#include <stdio.h>
-
-static void
-write_line(void *, enum rpcrt_log_level, const char *line)
-{
-    fprintf(stderr, "%s\n", line);
-}
 
 enum rpcrt_code
 log_calls(struct rpcrt_server *server)
 {
-    static struct rpcrt_logger logger = {.fn = write_line,
+    static struct rpcrt_logger logger = {.fn = rpcrt_log_stderr,
                                          .level = RPCRT_LOG_DEBUG};
     struct rpcrt_server_interceptor interceptor = rpcrt_logger_server(&logger);
 
