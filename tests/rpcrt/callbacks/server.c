@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -75,10 +76,14 @@ tell_visitor(const void *bytes, size_t size)
 }
 
 static void
-get(const char *request)
+get_page(const char *path)
 {
+    char get[100];
+
+    (void)snprintf(get, sizeof get,
+                   "GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n", path);
     visitor_fd = dial(strrchr(own.address, ':') + 1);
-    tell_visitor(request, strlen(request));
+    tell_visitor(get, strlen(get));
 }
 
 /* Double the timeout until a call reaches the server before it expires. */
@@ -141,9 +146,11 @@ provoke(void)
     const enum hook hook = trial.place->hook;
 
     if (hook == ON_PAGE || hook == ON_PAGE_REPLY) {
-        get("GET /page HTTP/1.1\r\nHost: localhost\r\n\r\n");
+        get_page("/page");
+    } else if (hook == ON_OWN_METRICS) {
+        get_page("/metrics");
     } else if (hook == ON_ROUTE_ERROR) {
-        get("GET /say?unknown=1 HTTP/1.1\r\nHost: localhost\r\n\r\n");
+        get_page("/say?unknown=1");
     } else if (hook == ON_PREFETCH) {
         visit_in_bursts();
     } else if (hook == ON_WRITABLE) {
