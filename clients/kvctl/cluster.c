@@ -6,6 +6,7 @@
 #include "kvctl/findings.h"
 #include "kvctl/join.h"
 #include "kvctl/kvctl.h"
+#include "text/service_phrases.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -154,8 +155,7 @@ call_failed(const struct cli *cli)
 {
     int exit_code = cli_call_failed(cli);
 
-    if (strcmp(rpcrt_call_message(cli->call), "this member does not lead") ==
-        0) {
+    if (strcmp(rpcrt_call_message(cli->call), KVS_SAYS_NO_LEADER) == 0) {
         (void)cli_fail(cli,
                        "it knows no leader, and an election needs more than "
                        "half of the voters. Start the others. If too many "

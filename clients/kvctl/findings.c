@@ -1,5 +1,6 @@
 #include "kvctl/findings.h"
 #include "kvctl/kvctl.h"
+#include "text/service_phrases.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -267,8 +268,7 @@ check_stopped(const Kv__V1__InspectReply *reply,
     if (store->stopped[0] != '\0' && strcmp(store->engine, "raft") == 0) {
         /* If the other members have lost changes, restarting this member won't
          * help, and it may hold the only copy. */
-        bool alone = strstr(store->stopped, "have forgotten") != NULL ||
-                     strstr(store->stopped, "is committed here") != NULL;
+        bool alone = strstr(store->stopped, KVS_SAYS_COMMITTED_HERE) != NULL;
 
         kvctl_findings_add(
             findings, "stopped",

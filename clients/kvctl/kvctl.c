@@ -3,6 +3,7 @@
  * own file, which ends with the definition of command_NAME.
  */
 #include "kvctl/kvctl.h"
+#include "text/phrases.h"
 
 static const struct cli_command *const commands[] = {
     &command_put,      &command_get,     &command_range,   &command_watch,
@@ -14,10 +15,10 @@ static const struct cli_command *const commands[] = {
 
 /* Clearer errors for commands that need another kind of server. */
 static const struct cli_error_rewrite error_rewrites[] = {
-    {"the server has no method /kv.v1.Cluster/",
+    {RPCRT__SAYS_NO_METHOD "/kv.v1.Cluster/",
      "this server is not in a cluster: use 'kvctl members' for replicas, or "
      "'kvctl status'"},
-    {"the server has no method /kv.v1.Replication/",
+    {RPCRT__SAYS_NO_METHOD "/kv.v1.Replication/",
      "this server is neither a primary nor a replica: 'kvctl cluster status' "
      "shows members of a cluster, 'kvctl status' any server"}};
 

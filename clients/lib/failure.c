@@ -4,6 +4,7 @@
  */
 #include "lib/cli.h"
 #include "text/control.h"
+#include "text/phrases.h"
 #include "text/scheme.h"
 
 #include <errno.h>
@@ -36,14 +37,15 @@ failure_rewrite(const struct cli *cli, const struct rpcrt_call *call,
     size_t i;
 
     if (code == RPCRT_UNAUTHENTICATED && cli->token_file == NULL &&
-        strncmp(message, "no token", 8) == 0) {
+        strncmp(message, RPCRT__SAYS_NO_TOKEN, strlen(RPCRT__SAYS_NO_TOKEN)) ==
+            0) {
         (void)snprintf(ret_text, CLI_FAILURE_SIZE,
                        "%s: a token is needed: --%s FILE", cli->address,
                        cli_token_flag(cli));
         return true;
     }
     if (code == RPCRT_UNAVAILABLE &&
-        strstr(message, "needs certificates") != NULL) {
+        strstr(message, RPCRT__SAYS_NEEDS_CERTIFICATES) != NULL) {
         (void)snprintf(ret_text, CLI_FAILURE_SIZE,
                        "%s: --tls-ca FILE is missing", message);
         return true;
@@ -73,7 +75,7 @@ cli_tls_hint(const struct rpcrt_call *call)
     const char *message = rpcrt_call_message(call);
 
     if (rpcrt_call_origin(call) != RPCRT_ORIGIN_HANDLER &&
-        strstr(message, CLI_OTHER_AUTHORITY) != NULL) {
+        strstr(message, RPCRT__SAYS_OTHER_AUTHORITY) != NULL) {
         return "--authority HOST may be missing: ";
     }
     /* The TLS flags can fix only this program's own connection, not one that
@@ -81,14 +83,14 @@ cli_tls_hint(const struct rpcrt_call *call)
     if (rpcrt_call_origin(call) != RPCRT_ORIGIN_TRANSPORT) {
         return "";
     }
-    if (strstr(message, "plain text would leave") != NULL ||
-        strstr(message, "plaintext_here") != NULL) {
+    if (strstr(message, RPCRT__SAYS_PLAINTEXT_LEAVES) != NULL ||
+        strstr(message, RPCRT__SAYS_PLAINTEXT_INDIRECT) != NULL) {
         return CLI_PLAINTEXT_HINT;
     }
-    if (strstr(message, "signed by no authority") != NULL) {
+    if (strstr(message, RPCRT__SAYS_UNTRUSTED) != NULL) {
         return "--tls-ca FILE must name the server's authority: ";
     }
-    if (strstr(message, "client certificate, and none is configured") != NULL) {
+    if (strstr(message, RPCRT__SAYS_NO_CLIENT_CERTIFICATE) != NULL) {
         return "--tls-cert FILE and --tls-key FILE are missing: ";
     }
     return "";

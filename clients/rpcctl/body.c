@@ -11,6 +11,7 @@
 #include "text/suggest.h"
 
 #include "lib/output.h"
+#include "text/phrases.h"
 
 #include <protobuf-c/protobuf-c.h>
 #include <rpcrt/pack.h>
@@ -415,7 +416,7 @@ fields_offer(const ProtobufCMessageDescriptor *type,
              const struct rpcrt_json_error *error,
              struct rpcrt__suggestion *suggestion)
 {
-    static const char unknown[] = "unknown field \"";
+    static const char unknown[] = RPCRT__SAYS_UNKNOWN_FIELD " \"";
     const ProtobufCFieldDescriptor *field = field_at(type, error->path);
     const char *name = strstr(error->text, unknown);
 

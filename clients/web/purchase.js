@@ -20,12 +20,15 @@ import { isBeingPaid, recentOrderOf, recentRead, recentSent } from "./recent.js"
 /** Codes that leave a purchase's result unknown; those in OFTEN_OPEN only if the error has no reason. */
 const OPEN = ["unavailable", "deadline_exceeded", "canceled", "unknown", "internal"], OFTEN_OPEN = ["aborted", "resource_exhausted"];
 
+/** Copies of the constants in rpcrt/text/service_phrases.h and phrases.h. */
+const SAYS_MAY_BE_DONE = "may have been done", SAYS_UNKNOWN_FIELD = "unknown field";
+
 /** @param {CallError} error */
 const isOpen = ({ code, reason }) => OPEN.includes(code) || (OFTEN_OPEN.includes(code) && !reason);
 
 /** Return true if the store was too full to create the order, so nothing was charged. @param {CallError} error */
 async function isUnplaced(error) {
-  if (!isFull(error) || error.message.includes("may have been done")) return false;
+  if (!isFull(error) || error.message.includes(SAYS_MAY_BE_DONE)) return false;
   return (await recentRead())?.some(isBeingPaid) === false;
 }
 
@@ -80,7 +83,7 @@ export function pay(wish, ids) {
     try {
       return await ended({ order: (await call("Checkout", { ...wish, idempotencyKey, petIds: sendsIds ? ids : undefined }, click)).order });
     } catch (error) {
-      if (sendsIds && error instanceof CallError && error.code === "invalid_argument" && error.message.includes('unknown field "petIds"')) {
+      if (sendsIds && error instanceof CallError && error.code === "invalid_argument" && error.message.includes(`${SAYS_UNKNOWN_FIELD} "petIds"`)) {
         // This shop lacks petIds, as one that a student has written may. It didn't process this attempt.
         sendsIds = false;
         tries--;

@@ -7,6 +7,7 @@
 #include "core/alloc.h"
 #include "core/busy.h"
 #include "core/lock.h"
+#include "text/phrases.h"
 #include "wire/protobuf/decode.h"
 #include "wire/protobuf/pack.h"
 #include <rpcrt/details.h>
@@ -94,7 +95,7 @@ rpcrt__actor_call_finish(struct rpcrt__actor_call *client)
                        client->method->path + 1);
         code = rpcrt_ctx_refuse(ctx, (enum rpcrt_code)outcome->code, domain,
                                 outcome->reason, "%s", outcome->text);
-    } else if (strcmp(outcome->text, RPCRT__MAILBOX_IS_FULL) == 0) {
+    } else if (client->cause == RPCRT__CAUSE_BUSY) {
         code =
             rpcrt_ctx_refuse_retry_after(ctx, (enum rpcrt_code)outcome->code,
                                          RPCRT__BUSY_MS, "%s", outcome->text);
@@ -340,6 +341,7 @@ on_call(const void *table, void *self, struct rpcrt_ctx *ctx,
         return rpcrt_ctx_no_memory(ctx);
     }
     client->ctx = ctx;
+    client->cause = RPCRT__CAUSE_OTHER;
     client->method = &service->methods[rpcrt__method_find(service, name)];
     client->request = request;
     client->reply = reply;
@@ -394,9 +396,9 @@ deliver(void *self, struct rpcrt_ctx *ctx,
     (void)reply;
     if (!secret_matches(rpcrt_ctx_metadata(ctx, RPCRT__NODE_SECRET, NULL),
                         atomic_load(&actors->secret))) {
-        return rpcrt_ctx_fail(ctx, RPCRT_PERMISSION_DENIED,
-                              "only " RPCRT__NOT_A_MEMBER "%s' may call this",
-                              actors->name);
+        return rpcrt_ctx_fail(
+            ctx, RPCRT_PERMISSION_DENIED,
+            "only " RPCRT__SAYS_NOT_A_MEMBER "%s' may call this", actors->name);
     }
     if (request->to == NULL || request->from == NULL ||
         !rpcrt__actor_key_ok(request->to->key)) {

@@ -5,6 +5,7 @@
 #include "core/alloc.h"
 #include "core/clock.h"
 #include "core/lock.h"
+#include "text/phrases.h"
 #include <string.h>
 
 #define BACKOFF_MS_MAX 2000u
@@ -303,7 +304,7 @@ rpcrt__lane_done(struct rpcrt_actors *actors, struct rpcrt__message *message)
         if (is_expired(message->envelope)) {
             reject(lane, RPCRT_DEADLINE_EXCEEDED, NOT_IN_TIME);
         } else {
-            reject(lane, RPCRT_RESOURCE_EXHAUSTED, RPCRT__MAILBOX_IS_FULL);
+            reject(lane, RPCRT_RESOURCE_EXHAUSTED, RPCRT__SAYS_MAILBOX_IS_FULL);
         }
         return;
     }

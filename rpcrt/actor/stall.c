@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/lock.h"
 #include "core/thread.h"
+#include "text/phrases.h"
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -108,22 +109,22 @@ rpcrt__stall_fini(struct rpcrt_actors *actors)
 
 /* -- failed deliveries ----------------------------------------------------- */
 
-/* Return true if the error of `call` has `text`. Only that distinguishes the errors of
+/* Return true if the error of `call` has `phrase`. Only that distinguishes the errors of
  * the service Node from those of the program's interceptors. */
 static bool
-says(const struct rpcrt_call *call, const char *text)
+says(const struct rpcrt_call *call, const char *phrase)
 {
-    return strstr(rpcrt_call_message(call), text) != NULL;
+    return strstr(rpcrt_call_message(call), phrase) != NULL;
 }
 
 static const char *
 remedy_for(const struct rpcrt_call *call)
 {
-    if (says(call, RPCRT__NOT_A_MEMBER)) {
+    if (says(call, RPCRT__SAYS_NOT_A_MEMBER)) {
         return "Check that the process at that address has started its actors, "
                "with the same store and system name";
     }
-    if (says(call, RPCRT__NOT_THE_HOST)) {
+    if (says(call, RPCRT__SAYS_NOT_THE_HOST)) {
         return "Check that each process can reach the store, and gives "
                "rpcrt_actors_start() an address of its own";
     }
@@ -147,8 +148,9 @@ is_denied(const struct rpcrt_call *call)
 {
     enum rpcrt_code code = rpcrt_call_code(call);
 
-    return code == RPCRT_UNAUTHENTICATED || (code == RPCRT_PERMISSION_DENIED &&
-                                             !says(call, RPCRT__NOT_A_MEMBER));
+    return code == RPCRT_UNAUTHENTICATED ||
+           (code == RPCRT_PERMISSION_DENIED &&
+            !says(call, RPCRT__SAYS_NOT_A_MEMBER));
 }
 
 /* Add a failed attempt to a streak. Returns true if that has lasted for longer than the
@@ -176,7 +178,7 @@ rpcrt__stall_note(struct rpcrt__lane *lane, struct rpcrt__peer *peer,
     bool is_stalled;
 
     RPCRT__HOLDS(&actors->lock);
-    if (code == RPCRT_OK || says(call, RPCRT__MAILBOX_IS_FULL)) {
+    if (code == RPCRT_OK || says(call, RPCRT__SAYS_MAILBOX_IS_FULL)) {
         lane->failures = peer->failures = (struct rpcrt__streak){0};
         return;
     }

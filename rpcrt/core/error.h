@@ -11,10 +11,25 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+/* Why something failed, for code that acts on it. A message is only for people, so
+ * anyone may reword it, apart from the words in text/phrases.h. */
+enum rpcrt__error_cause {
+    RPCRT__CAUSE_OTHER,
+    RPCRT__CAUSE_HANDSHAKE, /* a peer's TLS handshake or greeting is bad */
+    RPCRT__CAUSE_PEER_LEFT, /* a peer merely disconnected in its handshake */
+    RPCRT__CAUSE_DIAL_AGAIN, /* a client's handshake failed for what it offered, such as
+                                an old session, and the next will offer less */
+    RPCRT__CAUSE_NO_HANDSHAKE, /* a TLS dial was aborted after TCP had connected */
+    RPCRT__CAUSE_ADDRESS_IN_USE,
+    RPCRT__CAUSE_BUSY,     /* see rpcrt__error_busy() */
+    RPCRT__CAUSE_SHUTDOWN, /* this server's graceful shutdown ended the call */
+    RPCRT__CAUSE_ZERO      /* a message has U+0000 in a string */
+};
+
 struct rpcrt__error {
     enum rpcrt_code code;
     char text[RPCRT_TEXT_SIZE];
-    bool is_busy; /* from rpcrt__error_busy() */
+    enum rpcrt__error_cause cause; /* setting a message resets this to OTHER */
 };
 
 /* Set an error's code and message, and return the code. A message that is too
@@ -27,6 +42,13 @@ enum rpcrt_code rpcrt__error_set(struct rpcrt__error *error,
  * Its status gets a RetryInfo, without which some clients drop the request. */
 enum rpcrt_code rpcrt__error_busy(struct rpcrt__error *error,
                                   const char *format, ...) RPCRT_PRINTF(2, 3);
+
+/* Return BUSY if `is_busy`, and OTHER if not. */
+static inline enum rpcrt__error_cause
+rpcrt__busy_if(bool is_busy)
+{
+    return is_busy ? RPCRT__CAUSE_BUSY : RPCRT__CAUSE_OTHER;
+}
 
 /* Set an error's message like rpcrt__error_set(), from the program's arguments.
  * They may point to the old message. */

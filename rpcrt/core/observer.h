@@ -6,9 +6,9 @@
 #ifndef RPCRT_CORE_OBSERVER_H
 #define RPCRT_CORE_OBSERVER_H
 
+#include "core/error.h"
 #include <rpcrt/interceptor.h>
 #include <rpcrt/trace.h>
-#include <string.h>
 
 /* The method's name in the record of a call to an unknown method. */
 #define RPCRT__OTHER_METHOD "other"
@@ -16,8 +16,18 @@
 /* The message of a call that a graceful shutdown rejects or ends. */
 #define RPCRT__SHUTTING_DOWN "the server is shutting down"
 
+/* Set `error` to that refusal, and return its code. */
+static inline enum rpcrt_code
+rpcrt__error_shutdown(struct rpcrt__error *error)
+{
+    (void)rpcrt__error_set(error, RPCRT_UNAVAILABLE, RPCRT__SHUTTING_DOWN);
+    error->cause = RPCRT__CAUSE_SHUTDOWN;
+    return error->code;
+}
+
 struct rpcrt__outcome {
     struct rpcrt_call_record record;
+    enum rpcrt__error_cause cause;
     const char *kind; /* as from rpcrt_ctx_kind() */
     /* NULL for a refusal. The handler may still be running. */
     struct rpcrt_ctx *ctx;
@@ -28,7 +38,8 @@ struct rpcrt__outcome {
 
 /* Any function but `end` may be NULL. */
 struct rpcrt__observer {
-    /* The interceptor's functions. A server calls `end` only with `logs`. */
+    /* The interceptor's functions. A server calls `end` only with `logs`, and
+     * without `log`. */
     enum rpcrt_code (*begin)(void *arg, struct rpcrt_ctx *ctx);
     void (*end)(void *arg, struct rpcrt_ctx *ctx,
                 const struct rpcrt_call_record *record);
@@ -37,16 +48,19 @@ struct rpcrt__observer {
     void (*count)(void *arg, const struct rpcrt__outcome *outcome);
     void (*count_message)(void *arg, struct rpcrt_ctx *ctx, bool is_reply);
     void (*returned)(void *arg, struct rpcrt_ctx *ctx);
-    /* This one runs the program's code, and so under no lock. */
+    /* These two run the program's code, and so under no lock. */
+    void (*log)(void *arg, const struct rpcrt__outcome *outcome);
     void (*trace)(void *arg, const struct rpcrt__outcome *outcome);
 };
 
+/* Return the cause of a call's error, once its result is ready. */
+enum rpcrt__error_cause rpcrt__ctx_cause(const struct rpcrt_ctx *ctx);
+
 /* Return true if a graceful shutdown has ended a call, which is no failure. */
 static inline bool
-rpcrt__ended_by_shutdown(const struct rpcrt_call_record *record)
+rpcrt__ended_by_shutdown(enum rpcrt_code code, enum rpcrt__error_cause cause)
 {
-    return record->code == RPCRT_UNAVAILABLE && record->message != NULL &&
-           strcmp(record->message, RPCRT__SHUTTING_DOWN) == 0;
+    return code == RPCRT_UNAVAILABLE && cause == RPCRT__CAUSE_SHUTDOWN;
 }
 
 /* Return a static observer as an interceptor. */

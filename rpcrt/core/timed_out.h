@@ -5,9 +5,10 @@
 #define RPCRT_CORE_TIMED_OUT_H
 
 #include "core/clock.h"
+#include "text/phrases.h"
 #include <stdbool.h>
 
-#define RPCRT__TIMED_OUT "the deadline passed at the server"
+#define RPCRT__TIMED_OUT RPCRT__SAYS_TIMED_OUT
 
 /* A client that gives up within this part of its timeout before the deadline, but
  * no more than RPCRT__SLACK_MAX_NS, has timed out. Its timer started before ours, and

@@ -32,10 +32,21 @@ rpcrt_code_level(enum rpcrt_code code)
 }
 
 static enum rpcrt_log_level
-served_level(const struct rpcrt_call_record *record)
+served_level(const struct rpcrt__outcome *outcome)
 {
-    return rpcrt__ended_by_shutdown(record) ? RPCRT_LOG_INFO
-                                            : rpcrt_code_level(record->code);
+    return rpcrt__ended_by_shutdown(outcome->record.code, outcome->cause)
+               ? RPCRT_LOG_INFO
+               : rpcrt_code_level(outcome->record.code);
+}
+
+/* Return the outcome for a record from a program that wraps a logger. */
+static struct rpcrt__outcome
+outcome_of(struct rpcrt_ctx *ctx, const struct rpcrt_call_record *record)
+{
+    return (struct rpcrt__outcome){.record = *record,
+                                   .cause = ctx != NULL ? rpcrt__ctx_cause(ctx)
+                                                        : RPCRT__CAUSE_OTHER,
+                                   .ctx = ctx};
 }
 
 /* Return true if the logger's level excludes `level`. The load is atomic,
@@ -86,15 +97,16 @@ call_id_of(struct rpcrt_ctx *ctx, const struct rpcrt_call_record *record)
 }
 
 static void
-end_served(void *arg, struct rpcrt_ctx *ctx,
-           const struct rpcrt_call_record *record)
+log_served(void *arg, const struct rpcrt__outcome *outcome)
 {
+    const struct rpcrt_call_record *record = &outcome->record;
+    struct rpcrt_ctx *ctx = outcome->ctx;
     const struct rpcrt_logger *logger = arg;
     char text[LINE_SIZE];
     struct rpcrt__logfmt line = {.text = text, .size = sizeof text};
     struct rpcrt_trace trace;
 
-    if (is_filtered(logger, served_level(record))) {
+    if (is_filtered(logger, served_level(outcome))) {
         return;
     }
     rpcrt__logfmt_add(
@@ -107,8 +119,17 @@ end_served(void *arg, struct rpcrt_ctx *ctx,
     if (ctx != NULL && rpcrt_ctx_trace(ctx, &trace)) {
         line_add_trace(&line, &trace);
     }
-    line_end(&line, logger, served_level(record), record->code,
+    line_end(&line, logger, served_level(outcome), record->code,
              record->message);
+}
+
+static void
+end_served(void *arg, struct rpcrt_ctx *ctx,
+           const struct rpcrt_call_record *record)
+{
+    const struct rpcrt__outcome outcome = outcome_of(ctx, record);
+
+    log_served(arg, &outcome);
 }
 
 static void
@@ -126,9 +147,10 @@ end_called(void *arg, struct rpcrt_call *call, const char *method)
     rpcrt__logfmt_add(&line, "called %s code=%s us=%" PRIu64 " peer=%s", method,
                       rpcrt_code_name(code), rpcrt_call_duration_us(call),
                       rpcrt_call_peer(call));
-    /* A successful call's message may carry a warning. */
+    /* A successful call's message may carry a warning. Without one, it is the code's
+     * own string. */
     if (code == RPCRT_OK && message[0] != '\0' &&
-        strcmp(message, rpcrt_code_text(code)) != 0) {
+        message != rpcrt_code_text(code)) {
         rpcrt__logfmt_add_text(&line, "msg", message);
     }
     line_end(&line, logger, rpcrt_code_level(code), code, message);
@@ -137,8 +159,8 @@ end_called(void *arg, struct rpcrt_call *call, const char *method)
 struct rpcrt_server_interceptor
 rpcrt_logger_server(struct rpcrt_logger *logger)
 {
-    static const struct rpcrt__observer plain = {.end = end_served,
-                                                 .logs = true};
+    static const struct rpcrt__observer plain = {
+        .end = end_served, .logs = true, .log = log_served};
 
     return rpcrt__observer_interceptor(&plain, logger);
 }
@@ -146,14 +168,15 @@ rpcrt_logger_server(struct rpcrt_logger *logger)
 /* -- logfmt ---------------------------------------------------------------- */
 
 static void
-end_in_logfmt(void *arg, struct rpcrt_ctx *ctx,
-              const struct rpcrt_call_record *record)
+log_in_logfmt(void *arg, const struct rpcrt__outcome *outcome)
 {
+    const struct rpcrt_call_record *record = &outcome->record;
+    struct rpcrt_ctx *ctx = outcome->ctx;
     const struct rpcrt_logger *logger = arg;
     char text[LOGFMT_SIZE];
     struct rpcrt__logfmt line = {.text = text, .size = sizeof text};
 
-    if (is_filtered(logger, served_level(record))) {
+    if (is_filtered(logger, served_level(outcome))) {
         return;
     }
     rpcrt__logfmt_add_text(&line, "call_id", call_id_of(ctx, record));
@@ -163,8 +186,25 @@ end_in_logfmt(void *arg, struct rpcrt_ctx *ctx,
                       rpcrt_code_name(record->code), record->duration_us,
                       record->request_size, record->reply_size);
     line_add_caller(&line, ctx);
-    line_end(&line, logger, served_level(record), record->code,
+    line_end(&line, logger, served_level(outcome), record->code,
              record->message);
+}
+
+static void
+end_in_logfmt(void *arg, struct rpcrt_ctx *ctx,
+              const struct rpcrt_call_record *record)
+{
+    const struct rpcrt__outcome outcome = outcome_of(ctx, record);
+
+    log_in_logfmt(arg, &outcome);
+}
+
+static void
+log_failed(void *arg, const struct rpcrt__outcome *outcome)
+{
+    if (outcome->record.code != RPCRT_OK) {
+        log_in_logfmt(arg, outcome);
+    }
 }
 
 static void
@@ -179,10 +219,10 @@ end_failed(void *arg, struct rpcrt_ctx *ctx,
 struct rpcrt_server_interceptor
 rpcrt_logger_server_logfmt(struct rpcrt_logger *logger, bool failures_only)
 {
-    static const struct rpcrt__observer all = {.end = end_in_logfmt,
-                                               .logs = true};
-    static const struct rpcrt__observer failed = {.end = end_failed,
-                                                  .logs = true};
+    static const struct rpcrt__observer all = {
+        .end = end_in_logfmt, .logs = true, .log = log_in_logfmt};
+    static const struct rpcrt__observer failed = {
+        .end = end_failed, .logs = true, .log = log_failed};
 
     return rpcrt__observer_interceptor(failures_only ? &failed : &all, logger);
 }

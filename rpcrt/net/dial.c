@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "net/descriptor.h"
 #include "net/race.h"
+#include "text/phrases.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -111,7 +112,7 @@ rpcrt__dial(const char *host, const char *port, int stop,
     if (options->loopback_only &&
         rpcrt__dial_is_indirect(options, host, port)) {
         return rpcrt__error_set(ret_why, RPCRT_UNAVAILABLE,
-                                RPCRT__NOT_PLAINTEXT_HERE);
+                                RPCRT__SAYS_PLAINTEXT_INDIRECT);
     }
     if (!rpcrt__http_proxy_applies(proxy, host, port)) {
         enum rpcrt_code code =

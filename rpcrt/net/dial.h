@@ -22,9 +22,6 @@ struct rpcrt__dial_options {
     atomic_bool *is_supplied_unix;
 };
 
-#define RPCRT__NOT_PLAINTEXT_HERE                                              \
-    "plaintext_here allows no proxy and no connect_socket without TLS"
-
 /* Return true if a proxy or the program makes the connections to this server, and
  * so resolves its name. */
 static inline bool

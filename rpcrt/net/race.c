@@ -10,6 +10,7 @@
 #include "text/loopback.h"
 #include "net/names.h"
 #include "net/sockets.h"
+#include "text/phrases.h"
 #include <errno.h>
 #include <poll.h>
 #include <rpcrt/limits.h>
@@ -235,8 +236,7 @@ start_attempt(struct race *race, const struct addrinfo *info)
     int fd;
 
     if (race->options->loopback_only && !rpcrt__is_loopback(info->ai_addr)) {
-        add_reason(race, info, RPCRT_UNAVAILABLE,
-                   "plain text would leave this machine");
+        add_reason(race, info, RPCRT_UNAVAILABLE, RPCRT__SAYS_PLAINTEXT_LEAVES);
         return -1;
     }
     fd = socket(info->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

@@ -41,9 +41,10 @@ struct rpcrt__server_link_events {
      * a lock. */
     void (*on_sent)(void *sender, unsigned slot);
     /* Log a warning, such as a failed accept, or a failed TLS handshake with
-     * its reason and peer. The line contains RPCRT__PEER_LEFT if the peer
-     * merely disconnected. This may run inside open(), listen() or reply(). */
-    void (*on_warning)(void *arg, const char *line, bool handshake);
+     * its reason and peer. The cause of a failed handshake is HANDSHAKE or
+     * PEER_LEFT. This may run inside open(), listen() or reply(). */
+    void (*on_warning)(void *arg, const char *line,
+                       enum rpcrt__error_cause cause);
     /* Announce a TLS handshake, on a thread of `handshakes`. This may read files, and
      * renew the identities. May be NULL. */
     void (*on_handshake)(void *arg);

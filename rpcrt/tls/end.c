@@ -12,11 +12,11 @@ const char *const rpcrt__tls_missing = NULL;
 
 void
 rpcrt__tls_end_report(struct rpcrt__tls_end *end, const char *peer,
-                      const char *reason)
+                      enum rpcrt__error_cause cause, const char *reason)
 {
     (void)pthread_mutex_lock(&end->lock);
     if (end->report != NULL) {
-        end->report(end->arg, peer, reason);
+        end->report(end->arg, peer, cause, reason);
     }
     (void)pthread_mutex_unlock(&end->lock);
 }

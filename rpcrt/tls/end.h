@@ -41,16 +41,17 @@ struct rpcrt__tls_end {
 /* Report a failed handshake to the link that created the end (a dialer's or
  * listener's TLS settings). */
 void rpcrt__tls_end_report(struct rpcrt__tls_end *end, const char *peer,
-                           const char *reason);
+                           enum rpcrt__error_cause cause, const char *reason);
 
 void rpcrt__tls_end_hold(struct rpcrt__tls_end *end);
 void rpcrt__tls_end_release(struct rpcrt__tls_end *end);
 
 /* Write the message for a handshake that an external engine has failed, from the peer's first
- * bytes and `why`. An empty `why` means that the peer has disconnected. mbedtls/text.c implements
- * it, so that both engines use the same words. */
-void rpcrt__tls_external_failure_text(bool server, const char *why,
-                                      const uint8_t *first, size_t n_first,
-                                      char text[RPCRT_TEXT_SIZE]);
+ * bytes and `why`. `why` may be empty if the peer has left. Returns the cause. mbedtls/text.c
+ * implements it, so that both engines use the same words. */
+enum rpcrt__error_cause
+rpcrt__tls_external_failure_text(bool server, bool has_left, const char *why,
+                                 const uint8_t *first, size_t n_first,
+                                 char text[RPCRT_TEXT_SIZE]);
 
 #endif

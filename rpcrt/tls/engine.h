@@ -51,6 +51,8 @@ struct rpcrt__tls_engine {
      * WAITS. */
     enum rpcrt__tls_step (*handshake)(void *conn,
                                       char ret_why[RPCRT_TEXT_SIZE]);
+    /* Return true if the handshake failed only because the peer disconnected. */
+    bool (*has_left)(void *conn);
     /* Send or receive plaintext. `*size` works as in struct rpcrt__tls_stream.
      * After WAITS, call send() again with the same bytes. */
     enum rpcrt__tls_step (*send)(void *conn, const uint8_t *bytes,

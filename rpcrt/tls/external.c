@@ -92,17 +92,17 @@ fail(struct conn *conn, int error)
     return error;
 }
 
-/* Report a failed handshake. An empty `why` means that the peer has
- * disconnected. */
+/* Report a failed handshake. `why` may be empty if the peer has left. */
 static void
-report(const struct conn *conn, const char *why)
+report(const struct conn *conn, bool has_left, const char *why)
 {
     char text[RPCRT_TEXT_SIZE];
+    enum rpcrt__error_cause cause = rpcrt__tls_external_failure_text(
+        conn->end->server, has_left, why, conn->tap.first, conn->tap.n_first,
+        text);
 
-    rpcrt__tls_external_failure_text(conn->end->server, why, conn->tap.first,
-                                     conn->tap.n_first, text);
     rpcrt__tls_end_report(conn->end, conn->peer[0] != '\0' ? conn->peer : NULL,
-                          text);
+                          cause, text);
 }
 
 static int
@@ -127,7 +127,7 @@ handshake_fail(struct conn *conn, enum rpcrt__tls_step step, const char *why)
         lingers = true;
     }
     rv = linger(conn); /* also reads the rest of the peer's first bytes */
-    report(conn, why);
+    report(conn, conn->engine->has_left(conn->inner), why);
     return lingers ? rv : fail(conn, NNG_EPEERAUTH);
 }
 
@@ -143,7 +143,7 @@ to_nng_result(struct conn *conn, enum rpcrt__tls_step step)
     }
     if (conn->state == UNCONFIRMED &&
         conn->engine->is_rejected(conn->inner, why)) {
-        report(conn, why);
+        report(conn, false, why);
         return fail(conn, NNG_EPEERAUTH);
     }
     return fail(conn, step == RPCRT__TLS_CLOSED ? NNG_ECONNSHUT : NNG_ECRYPTO);
@@ -284,7 +284,7 @@ conn_close(struct rpcrt__tls_conn *opaque)
     } else if (conn->state == HANDSHAKE && conn->end != NULL) {
         (void)fail(conn, NNG_ECLOSED);
         if (rpcrt__tls_tap_should_report(&conn->tap, conn->end->server)) {
-            report(conn, "");
+            report(conn, true, "");
         }
     }
 }

@@ -26,6 +26,7 @@ struct rpcrt__peer_info {
     const struct rpcrt__listener *admin_listener;
 };
 
+/* The end of the error message for RPCRT__CAUSE_PEER_LEFT. */
 #define RPCRT__PEER_LEFT " during the handshake"
 
 /* The error message for a TLS dial that is aborted after TCP has connected. */

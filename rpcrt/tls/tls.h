@@ -19,16 +19,11 @@ extern const char *const rpcrt__tls_missing;
 #define RPCRT__TLS_NAME_SIZE 256u
 
 /* Report a failed handshake. `peer` is the other side's address
- * ("127.0.0.1:40312"), or NULL. The function runs under the transport's locks,
- * so it must neither block nor call nng. */
+ * ("127.0.0.1:40312"), or NULL. `cause` is HANDSHAKE, PEER_LEFT or DIAL_AGAIN. The
+ * function runs under the transport's locks, so it must neither block nor call nng. */
 typedef void rpcrt__tls_report_fn(void *arg, const char *peer,
+                                  enum rpcrt__error_cause cause,
                                   const char *reason);
-
-/* The reason reported when a client's handshake failed because of what it
- * offered, such as a session of a TLS version that the server no longer has.
- * The client offers something else next time, so the caller should dial
- * again. */
-#define RPCRT__TLS_DIAL_AGAIN "the server refused to resume a TLS session"
 
 /* An "end": the TLS settings of one dialer or one listener. */
 struct rpcrt__tls_end;

@@ -6,6 +6,7 @@
 #include "common/store_inner.h"
 
 #include "common/ids.h"
+#include "text/service_phrases.h"
 
 #include <sodium.h>
 #include <stdio.h>
@@ -103,7 +104,8 @@ static enum rpcrt_code
 fail(struct common_work *work, const struct common_request *request)
 {
     static const char format[] = "key-value store: %s: %s%s";
-    const char *doubt = request->uncertain ? " (it may have been done)" : "";
+    const char *doubt =
+        request->uncertain ? " (it " COMMON_SAYS_MAY_BE_DONE ")" : "";
     const struct rpcrt_call *call = request->pooled->call;
     enum rpcrt_code code = rpcrt_call_code(call);
     const char *text = code == RPCRT_OK
@@ -125,11 +127,12 @@ fail(struct common_work *work, const struct common_request *request)
         /* Other errors, such as a wrong token, aren't the client's fault. */
         code = RPCRT_INTERNAL;
     }
-    (void)snprintf(
-        work->client_message, sizeof(work->client_message), format, name,
-        code == RPCRT_RESOURCE_EXHAUSTED ? "there is no room for that"
-                                         : "the log of this server says why",
-        doubt);
+    (void)snprintf(work->client_message, sizeof(work->client_message), format,
+                   name,
+                   code == RPCRT_RESOURCE_EXHAUSTED
+                       ? "there is " COMMON_SAYS_NO_ROOM " for that"
+                       : "the log of this server says why",
+                   doubt);
     return common_work_set_error(work, code, format, name, text, doubt);
 }
 

@@ -4,6 +4,7 @@
 #include "payment/hold_clock.h"
 #include "payment/ledger.h"
 #include "payment/message.h"
+#include "text/service_phrases.h"
 
 #include <string.h>
 
@@ -98,5 +99,5 @@ pay_call_check_merchant(struct pay_call *call, const char *what,
     return pay_name_ok(*name)
                ? RPCRT_OK
                : rpcrt_ctx_fail(call->ctx, RPCRT_INVALID_ARGUMENT,
-                                "merchant: not the name of one");
+                                PAY_SAYS_NO_MERCHANT);
 }

@@ -182,7 +182,7 @@ check_warning(const uint8_t *data, size_t size, char kind)
     struct rpcrt_json_options options = {.allocator = &arena.allocator};
     struct rpcrt_json_error error;
     ProtobufCMessage *message;
-    bool is_lossy;
+    struct rpcrt__json_notes notes;
 
     if (text == NULL) {
         return;
@@ -193,9 +193,9 @@ check_warning(const uint8_t *data, size_t size, char kind)
     rpcrt__arena_init(&arena, 1 << 16);
     if (rpcrt__json_parse_with(http_transcoder.parse, text, sizeof items + size,
                                &update__request__descriptor, &http_update_proto,
-                               &options, &message, &is_lossy,
+                               &options, &message, &notes,
                                &error) == RPCRT_OK &&
-        ((Update__Request *)message)->update_mask == NULL && !is_lossy) {
+        ((Update__Request *)message)->update_mask == NULL && !notes.is_lossy) {
         abort();
     }
     rpcrt__arena_fini(&arena);

@@ -85,10 +85,13 @@ async function follow(state, token) {
   }
 }
 
+/** A copy of the constant in rpcrt/text/phrases.h. */
+const SAYS_OTHER_ORIGIN = "pages of";
+
 /** Return the user's message for a failed first call. @param {unknown} error */
 function excuse(error) {
   const { code, message } = error instanceof CallError ? error : { code: "", message: "" };
-  if (message.startsWith("pages of")) return `This server isn’t set up for this address. Start it with --http-origin ${location.origin}`;
+  if (message.startsWith(SAYS_OTHER_ORIGIN)) return `This server isn’t set up for this address. Start it with --http-origin ${location.origin}`;
   return code === "unauthenticated" ? "This server doesn’t recognise that token." : code === "permission_denied" ? "That isn’t an operator’s token." : "This server isn’t responding.";
 }
 

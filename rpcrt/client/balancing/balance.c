@@ -8,6 +8,7 @@
 #include "client/connections/connection.h"
 #include "client/balancing/eject.h"
 #include "client/connections/transport.h"
+#include "text/phrases.h"
 #include <string.h>
 
 /* -- choosing an endpoint -------------------------------------------------- */
@@ -167,7 +168,8 @@ attach_or_fail(struct rpcrt__connection *connection, struct rpcrt_call *call,
         set_peer(call, connection->endpoint);
         rpcrt__call_fail(
             call, RPCRT_RESOURCE_EXHAUSTED, RPCRT_ORIGIN_LOCAL, delivery,
-            "%s: request of %u bytes, the server takes %u (message_size_max)",
+            "%s: request of %u bytes" RPCRT__SAYS_SERVER_TAKES
+            "%u (message_size_max)",
             call->method->path, size, connection->message_size_max);
     } else if (overflows_frame(connection, call)) {
         set_peer(call, connection->endpoint);

@@ -325,7 +325,7 @@ connect_failed(struct rpcrt__endpoint *endpoint,
     endpoint->last_error = *error;
     endpoint->connects_failed++;
     if (endpoint->n_doublings < DOUBLINGS_MAX &&
-        strstr(error->text, RPCRT__NO_HANDSHAKE) != NULL) {
+        error->cause == RPCRT__CAUSE_NO_HANDSHAKE) {
         endpoint->n_doublings++;
     }
     endpoint->n_failures++;

@@ -5,6 +5,7 @@
 
 #include "client/calls/stream.h"
 #include "client/warn.h"
+#include "text/phrases.h"
 #include "wire/protobuf/fields.h"
 #include <string.h>
 
@@ -117,8 +118,8 @@ rpcrt__health_make_room(const struct rpcrt_call *call)
 {
     /* Only the text tells these limits from load shedding and quotas. */
     if (!is_watching(call->connection) ||
-        (strstr(call->result.text, "(session_calls_max)") == NULL &&
-         strstr(call->result.text, "(server_calls_max)") == NULL)) {
+        (strstr(call->result.text, RPCRT__SAYS_SESSION_FULL) == NULL &&
+         strstr(call->result.text, RPCRT__SAYS_SERVER_FULL) == NULL)) {
         return false;
     }
     pause_watch(call->connection);

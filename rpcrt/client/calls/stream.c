@@ -12,6 +12,7 @@
 #include "core/lock.h"
 #include "core/thread.h"
 #include "core/wait.h"
+#include "text/phrases.h"
 #include "wire/protobuf/pack.h"
 #include "wire/protobuf/packable.h"
 #include "wire/protobuf/unpack.h"
@@ -416,11 +417,11 @@ check_size(const struct rpcrt_call *call, uint32_t size,
         return false;
     }
     if (call->connection != NULL && size > call->connection->message_size_max) {
-        (void)rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                               "message of %u bytes, the server takes %u "
-                               "(message_size_max)",
-                               (unsigned)size,
-                               (unsigned)call->connection->message_size_max);
+        (void)rpcrt__error_set(
+            ret_error, RPCRT_RESOURCE_EXHAUSTED,
+            "message of %u bytes" RPCRT__SAYS_SERVER_TAKES "%u "
+            "(message_size_max)",
+            (unsigned)size, (unsigned)call->connection->message_size_max);
         return false;
     }
     return true;

@@ -421,11 +421,11 @@ rpcrt__connection_open(struct rpcrt__connection *connection,
         rpcrt__channel_follow_files(channel);
     }
     code = connection->transport->dial(connection->link, ret_error);
-    if (code != RPCRT_OK &&
-        strstr(ret_error->text, RPCRT__NO_HANDSHAKE) != NULL) {
-        return rpcrt__error_set(
+    if (code != RPCRT_OK && ret_error->cause == RPCRT__CAUSE_NO_HANDSHAKE) {
+        (void)rpcrt__error_set(
             ret_error, code, "connect %s: " RPCRT__NO_HANDSHAKE " within %u ms",
             address, connection->endpoint->dial_timeout_ms);
+        ret_error->cause = RPCRT__CAUSE_NO_HANDSHAKE;
     }
     if (code != RPCRT_OK) {
         return code;

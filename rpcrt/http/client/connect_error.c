@@ -211,6 +211,7 @@ fail_from_gateway(struct http_connect *connect)
 
     if (found == NULL) {
         quote(connect, text);
+        http_link_hint_authority(connect->link, connect->status, text);
     }
     http_connect_abort(connect, http_status_code(connect->status), false,
                        found != NULL ? found : text);

@@ -9,6 +9,7 @@
 #include "http/client/http_link.h"
 #include "http/content_type.h"
 #include "http/text.h"
+#include "text/phrases.h"
 #include "wire/flow.h"
 #include <stdio.h>
 #include <string.h>
@@ -217,7 +218,8 @@ deliver_reply(struct http_connect *connect, const uint8_t *body, size_t size)
     }
     if (!connect->json) {
         (void)rpcrt__error_set(&why, RPCRT_RESOURCE_EXHAUSTED,
-                               "a reply of %zu bytes, the client takes %zu "
+                               "a reply of %zu bytes" RPCRT__SAYS_CLIENT_TAKES
+                               "%zu "
                                "(message_size_max)",
                                size, max);
     } else if (pack_json(connect, body, size, &packed, &why) == RPCRT_OK) {

@@ -150,7 +150,7 @@ http_tools_warn(const void *state, const struct http_port *port)
     if (mcp->offer != NULL &&
         (n == 0 || n > TOOLS_MAX || tools->text.size > TOOLS_SIZE_MAX)) {
         http_port_warn(
-            port, false,
+            port,
             n == 0 ? "http: no method is a tool: give those that AI "
                      "clients may call option (rpcrt.v1.tool)"
                    : "http: %zu tools add %zu bytes to every conversation: "

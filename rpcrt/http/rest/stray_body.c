@@ -65,6 +65,7 @@ add_well_known(struct reader *reader, const struct rpcrt__json_type *type)
     parse->scan = scan;
     parse->out.size = size;
     parse->code = RPCRT_INVALID_ARGUMENT;
+    parse->cause = RPCRT__CAUSE_OTHER;
     return false;
 }
 

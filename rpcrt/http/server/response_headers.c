@@ -44,7 +44,7 @@ is_new_warning(const struct http_exchange *exchange, const char *kind,
         }
     }
     if (!atomic_exchange(&port->warned_full, true)) {
-        http_port_warn(port, false,
+        http_port_warn(port,
                        "further dropped headers and trailers are not logged");
     }
     return false;
@@ -54,8 +54,8 @@ void
 http_headers_warn_once(const struct http_exchange *exchange, const char *text)
 {
     if (is_new_warning(exchange, text, "")) {
-        http_port_warn(exchange->conn->port, false, "%s: %s",
-                       exchange->method->path, text);
+        http_port_warn(exchange->conn->port, "%s: %s", exchange->method->path,
+                       text);
     }
 }
 
@@ -65,8 +65,7 @@ drop(const struct http_exchange *exchange, const char *kind, const char *name,
      const char *reason)
 {
     if (is_new_warning(exchange, kind, name)) {
-        http_port_warn(exchange->conn->port, false,
-                       "%s: the %s %.64s is not sent: %s",
+        http_port_warn(exchange->conn->port, "%s: the %s %.64s is not sent: %s",
                        exchange->method->path, kind, name, reason);
     }
     return false;
@@ -282,7 +281,7 @@ http_headers_can_flush(const struct http_exchange *exchange)
     }
     if (advice != NULL && exchange->parsed.route != 0 &&
         is_new_warning(exchange, "flush", "")) {
-        http_port_warn(exchange->conn->port, false,
+        http_port_warn(exchange->conn->port,
                        "%s: on its route, rpcrt_ctx_send_headers() waits for "
                        "the reply: %s first",
                        exchange->method->path, advice);

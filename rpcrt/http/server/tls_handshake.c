@@ -49,6 +49,22 @@ begin(const struct http_listener *listener, int fd)
     return handshake;
 }
 
+static void
+report(const struct http_listener *listener, const struct handshake *handshake,
+       const char *why)
+{
+    const struct http_port *port = listener->port;
+    struct rpcrt__error error;
+
+    (void)rpcrt__error_set(&error, RPCRT_UNAVAILABLE,
+                           "%s: TLS handshake with %s failed: %s",
+                           listener->address, handshake->address, why);
+    port->events.on_warning(port->arg, error.text,
+                            http_secure_has_left(handshake->secure)
+                                ? RPCRT__CAUSE_PEER_LEFT
+                                : RPCRT__CAUSE_HANDSHAKE);
+}
+
 static unsigned
 advance(struct rpcrt__handshaker *handshaker, int fd, void **state)
 {
@@ -68,9 +84,7 @@ advance(struct rpcrt__handshaker *handshaker, int fd, void **state)
         return step == HTTP_WANT_WRITE ? EPOLLOUT : EPOLLIN;
     }
     if (step != HTTP_DONE) {
-        http_port_warn(listener->port, true,
-                       "%s: TLS handshake with %s failed: %s",
-                       listener->address, handshake->address, why);
+        report(listener, handshake, why);
         http_secure_free(handshake->secure);
         handshake->secure = NULL;
     }

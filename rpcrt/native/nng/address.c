@@ -8,6 +8,7 @@
 #include "net/descriptor.h"
 #include "native/nng/link_nng.h"
 #include "net/sockets.h"
+#include "text/phrases.h"
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -215,7 +216,8 @@ rpcrt__address_check(const char *address, bool tls, bool listening,
     if (secure && !tls) {
         return reject(ret_error, address,
                       listening ? "needs a certificate and its key"
-                                : "needs certificates of authorities to trust");
+                                : RPCRT__SAYS_NEEDS_CERTIFICATES
+                          " of authorities to trust");
     }
     if (!secure && tls) {
         return reject(ret_error, address,

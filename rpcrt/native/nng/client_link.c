@@ -77,6 +77,7 @@ struct rpcrt__client_link {
      * which comes after it. */
     atomic_bool has_tls_reason;
     char tls_reason[RPCRT_TEXT_SIZE];
+    enum rpcrt__error_cause tls_cause;
 
     struct rpcrt__dial_options dial;
     struct rpcrt__error dial_error; /* why the dial has no socket; only the
@@ -234,13 +235,15 @@ pipe_event(nng_pipe pipe, nng_pipe_ev event, void *arg)
 }
 
 static void
-tls_failed(void *arg, const char *peer, const char *reason)
+tls_failed(void *arg, const char *peer, enum rpcrt__error_cause cause,
+           const char *reason)
 {
     struct rpcrt__client_link *link = arg;
     (void)peer;
     if (!atomic_load(&link->has_tls_reason)) {
         (void)snprintf(link->tls_reason, sizeof(link->tls_reason), "%s",
                        reason);
+        link->tls_cause = cause;
         atomic_store(&link->has_tls_reason, true);
     }
 }
@@ -593,7 +596,7 @@ should_dial_again(struct rpcrt__client_link *link)
 
     pthread_mutex_lock(&link->lock);
     again = !link->cancelled && atomic_load(&link->has_tls_reason) &&
-            strcmp(link->tls_reason, RPCRT__TLS_DIAL_AGAIN) == 0;
+            link->tls_cause == RPCRT__CAUSE_DIAL_AGAIN;
     if (again) {
         atomic_store(&link->has_tls_reason, false);
     }
@@ -628,6 +631,8 @@ dial_end(struct rpcrt__client_link *link, int rv,
             code = rpcrt__error_set(
                 ret_error, RPCRT_UNAVAILABLE, "connect %s: %s", link->address,
                 rv == NNG_ECANCELED ? RPCRT__NO_HANDSHAKE : link->tls_reason);
+            ret_error->cause = rv == NNG_ECANCELED ? RPCRT__CAUSE_NO_HANDSHAKE
+                                                   : link->tls_cause;
         } else {
             code = rpcrt__nng_error(ret_error, rv, "connect", link->address);
         }

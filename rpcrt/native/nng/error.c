@@ -67,8 +67,12 @@ rpcrt__nng_error(struct rpcrt__error *ret_error, int nng_code,
     }
     for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++) {
         if (errors[i].nng_code == nng_code) {
-            return rpcrt__error_set(ret_error, errors[i].code, "%s %s: %s%s",
-                                    operation, address, errors[i].text, hint);
+            (void)rpcrt__error_set(ret_error, errors[i].code, "%s %s: %s%s",
+                                   operation, address, errors[i].text, hint);
+            if (nng_code == NNG_EADDRINUSE) {
+                ret_error->cause = RPCRT__CAUSE_ADDRESS_IN_USE;
+            }
+            return ret_error->code;
         }
     }
     if (nng_code >= NNG_ESYSERR && nng_code < NNG_ETRANERR) {

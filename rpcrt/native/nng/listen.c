@@ -135,7 +135,8 @@ address_copy(struct rpcrt__server_listener *listener,
 }
 
 static void
-handshake_failed(void *arg, const char *peer, const char *reason)
+handshake_failed(void *arg, const char *peer, enum rpcrt__error_cause cause,
+                 const char *reason)
 {
     struct rpcrt__server_listener *listener = arg;
     struct rpcrt__server_link *link = listener->link;
@@ -147,7 +148,7 @@ handshake_failed(void *arg, const char *peer, const char *reason)
     address_copy(listener, address);
     (void)snprintf(line, sizeof(line), "%s: TLS handshake with %s failed: %s",
                    address, peer != NULL ? peer : "a client", reason);
-    link->events.on_warning(link->arg, line, true);
+    link->events.on_warning(link->arg, line, cause);
 }
 
 /* Log a failed accept only if the cause is a protocol error, or a lack of
@@ -172,7 +173,9 @@ accept_failed(void *arg, int rv)
     }
     address_copy(listener, address);
     (void)rpcrt__nng_error(&error, rv, "accept", address);
-    link->events.on_warning(link->arg, error.text, bad_greeting);
+    link->events.on_warning(link->arg, error.text,
+                            bad_greeting ? RPCRT__CAUSE_HANDSHAKE
+                                         : RPCRT__CAUSE_OTHER);
 }
 
 /* -- listeners ------------------------------------------------------------- */

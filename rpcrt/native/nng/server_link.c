@@ -337,8 +337,9 @@ rpcrt__server_link_reply(struct rpcrt__server_link *link, unsigned slot,
         (void)rpcrt__nng_send(link->slots[slot].ctx, carrier->aio, NULL);
     } else {
         rpcrt__msg_free(msg);
-        link->events.on_warning(
-            link->arg, "connection closed: no memory to send a reply", false);
+        link->events.on_warning(link->arg,
+                                "connection closed: no memory to send a reply",
+                                RPCRT__CAUSE_OTHER);
         link->events.on_sent(sender, slot);
         rpcrt__server_link_disconnect(link, link->slots[slot].peer);
         rpcrt__server_link_forget(link, slot);
@@ -405,7 +406,7 @@ warn_of_stock(const struct rpcrt__server_link *link)
         "ends beside a call can end this process or keep it from "
         "closing others, and TLS handshakes have no time limit",
         nng_version());
-    link->events.on_warning(link->arg, line, false);
+    link->events.on_warning(link->arg, line, RPCRT__CAUSE_OTHER);
 #else
     (void)link;
 #endif

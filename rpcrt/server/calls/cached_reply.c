@@ -2,6 +2,7 @@
 
 #include "core/alloc.h"
 #include "server/sessions/session.h"
+#include "text/phrases.h"
 
 #include <string.h>
 
@@ -108,10 +109,10 @@ rpcrt__cached_to_call(const struct rpcrt__cached_reply *cached,
             "native frames hold 8 KiB");
     }
     if (cached->reply_size > size_max) {
-        return rpcrt__error_set(
-            ret_error, RPCRT_RESOURCE_EXHAUSTED,
-            "reply of %u bytes, the client takes %zu (message_size_max)",
-            cached->reply_size, size_max);
+        return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                "reply of %u bytes" RPCRT__SAYS_CLIENT_TAKES
+                                "%zu (message_size_max)",
+                                cached->reply_size, size_max);
     }
     if (cached->reply != NULL) {
         ctx->out =

@@ -192,6 +192,7 @@ run_status_hook(struct rpcrt_ctx *ctx, const struct rpcrt__chain_item *item)
     enum rpcrt_code code;
 
     before.code = ctx->result.code;
+    before.cause = ctx->result.cause;
     memcpy(before.text, ctx->result.text, strlen(ctx->result.text) + 1);
     code =
         item->on_status(item->interceptor.arg, ctx, before.code, before.text);
@@ -203,6 +204,7 @@ run_status_hook(struct rpcrt_ctx *ctx, const struct rpcrt__chain_item *item)
         (void)rpcrt_ctx_fail(ctx, code, "%s", "");
     }
     /* Keep the cause of a hidden error for the log. */
+    ctx->result.cause = before.cause;
     if (before.code != RPCRT_OK && ctx->log_text == NULL &&
         strcmp(before.text, ctx->result.text) != 0) {
         rpcrt_ctx_set_log_text(ctx, log_text != NULL ? log_text : before.text);

@@ -119,7 +119,7 @@ read_json(struct rpcrt_ctx *ctx, const uint8_t *bytes, size_t size,
         .hooks = &ctx->server->registry.hooks};
     struct rpcrt_json_error why;
     enum rpcrt_code code;
-    bool is_lossy;
+    struct rpcrt__json_notes notes;
 
     if (size == 0) {
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
@@ -129,9 +129,9 @@ read_json(struct rpcrt_ctx *ctx, const uint8_t *bytes, size_t size,
         (ctx->json & RPCRT__JSON_ROUTE) != 0 ? ctx->transcoder->parse
                                              : rpcrt__json_parse_message,
         (const char *)bytes, size, ctx->served->method->request,
-        ctx->served->file, &options, ret_message, &is_lossy, &why);
+        ctx->served->file, &options, ret_message, &notes, &why);
     if (code == RPCRT_OK) {
-        if (is_lossy) {
+        if (notes.is_lossy) {
             atomic_store(&ctx->is_lossy, true);
         }
         return RPCRT_OK;
@@ -141,9 +141,11 @@ read_json(struct rpcrt_ctx *ctx, const uint8_t *bytes, size_t size,
     }
     /* NOT_FOUND means that the server's tables lack a type, which isn't the
      * client's fault. */
-    return rpcrt__error_set(ret_error,
-                            code == RPCRT_NOT_FOUND ? RPCRT_INTERNAL : code,
-                            "%s", why.text);
+    (void)rpcrt__error_set(ret_error,
+                           code == RPCRT_NOT_FOUND ? RPCRT_INTERNAL : code,
+                           "%s", why.text);
+    ret_error->cause = notes.cause;
+    return ret_error->code;
 }
 
 /* Read a rejected message again if the server replaces U+0000. Otherwise log the first
@@ -163,8 +165,7 @@ handle_zeros(struct rpcrt_ctx *ctx, const uint8_t *bytes, size_t size,
                    : rpcrt__unpack_rejected(method->request, bytes, size, arena,
                                             true, ret_message, error);
     }
-    if (strstr(error->text, is_json ? rpcrt__json_zero : RPCRT__ZERO_BYTE) !=
-            NULL &&
+    if (error->cause == RPCRT__CAUSE_ZERO &&
         (atomic_fetch_or(&server->logged, RPCRT__LOGGED_ZERO) &
          RPCRT__LOGGED_ZERO) == 0) {
         RPCRT__SERVER_WARN(

@@ -323,6 +323,7 @@ void rpcrt__deferred_init(struct rpcrt__deferred *deferred);
 struct rpcrt__cut {
     enum rpcrt_code code;
     const char *text;
+    enum rpcrt__error_cause cause;
     bool is_lost; /* with its connection, so the client may retry */
 };
 
@@ -336,6 +337,10 @@ void rpcrt__ctx_release(struct rpcrt_ctx *ctx, const struct rpcrt__cut *cut,
 RPCRT_MUST_CHECK bool rpcrt__ctx_abort(struct rpcrt_ctx *ctx,
                                        enum rpcrt_code code, const char *text,
                                        struct rpcrt__deferred *deferred);
+/* The same, for an error that may have a cause. */
+RPCRT_MUST_CHECK bool rpcrt__ctx_cut(struct rpcrt_ctx *ctx,
+                                     const struct rpcrt__cut *cut,
+                                     struct rpcrt__deferred *deferred);
 
 /* Cancel a unary call for a drain. The session keeps it, and sends its reply. The timer
  * runs the cancel callback. [session's lock] */

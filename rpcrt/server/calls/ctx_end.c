@@ -235,14 +235,22 @@ rpcrt__ctx_abort(struct rpcrt_ctx *ctx, enum rpcrt_code code, const char *text,
                  struct rpcrt__deferred *deferred)
 {
     const struct rpcrt__cut cut = {.code = code, .text = text};
+
+    return rpcrt__ctx_cut(ctx, &cut, deferred);
+}
+
+bool
+rpcrt__ctx_cut(struct rpcrt_ctx *ctx, const struct rpcrt__cut *cut,
+               struct rpcrt__deferred *deferred)
+{
     struct rpcrt__session *session = ctx->session;
     uint64_t call = ctx->by_id.id;
     uint8_t flags = ctx->request_got < ctx->request_size ? RPCRT__REFUSED : 0;
 
     /* Count the call first: an HTTP loop may send its status at once. */
-    rpcrt__ctx_release(ctx, &cut, deferred);
+    rpcrt__ctx_release(ctx, cut, deferred);
     /* An unfinished request is evicted only to make room for others. */
-    return rpcrt__session_fail_call(session, call, flags, code, text,
+    return rpcrt__session_fail_call(session, call, flags, cut->code, cut->text,
                                     flags != 0 &&
-                                        code == RPCRT_RESOURCE_EXHAUSTED);
+                                        cut->code == RPCRT_RESOURCE_EXHAUSTED);
 }

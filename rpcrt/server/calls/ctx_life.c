@@ -143,7 +143,7 @@ clear_result(struct rpcrt_ctx *ctx)
     ctx->result.code = RPCRT_OK;
     ctx->result.text[0] = '\0';
     ctx->log_text = NULL;
-    ctx->result.is_busy = false;
+    ctx->result.cause = RPCRT__CAUSE_OTHER;
     ctx->stated = RPCRT_OK;
     ctx->copy_failed = false;
     ctx->build_code = RPCRT_OK;

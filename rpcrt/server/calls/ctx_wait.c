@@ -90,14 +90,18 @@ wait_result(struct rpcrt_ctx *ctx)
             pthread_mutex_unlock(&ctx->session->lock);
         }
     }
-    return code == RPCRT_OK || (ctx->stream != NULL &&
-                                atomic_load(&ctx->stream->interrupted) != 0)
-               ? code
-               : rpcrt__ctx_error(ctx, code, "%s",
-                                  code == RPCRT_UNAVAILABLE
-                                      ? RPCRT__SHUTTING_DOWN
-                                  : code == RPCRT_CANCELLED ? RPCRT__CLIENT_LEFT
-                                                            : RPCRT__TIMED_OUT);
+    if (code == RPCRT_OK ||
+        (ctx->stream != NULL && atomic_load(&ctx->stream->interrupted) != 0)) {
+        return code;
+    }
+    if (code != RPCRT_UNAVAILABLE) {
+        return rpcrt__ctx_error(ctx, code, "%s",
+                                code == RPCRT_CANCELLED ? RPCRT__CLIENT_LEFT
+                                                        : RPCRT__TIMED_OUT);
+    }
+    (void)rpcrt__ctx_error(ctx, code, RPCRT__SHUTTING_DOWN);
+    ctx->result.cause = RPCRT__CAUSE_SHUTDOWN;
+    return code;
 }
 
 /* Return false if the handler must wake up: its call is over, a drain has begun, got

@@ -25,6 +25,7 @@
 #include "server/calls/stream.h"
 #include "wire/protobuf/pack_arena.h"
 #include "net/threads.h"
+#include "text/phrases.h"
 #include <rpcrt/details.h>
 #include <string.h>
 
@@ -54,7 +55,7 @@ unpack_request(struct rpcrt_ctx *ctx, ProtobufCMessage **ret_request)
     if (rpcrt__has_budget(ctx->server) &&
         rpcrt__budget_check_start(ctx, &error) != RPCRT_OK) {
         code = reject(ctx, error.code, error.text);
-        ctx->result.is_busy = error.is_busy;
+        ctx->result.cause = error.cause;
         return code;
     }
     if (ctx->message != NULL || rpcrt__ctx_client_streams(ctx)) {
@@ -250,7 +251,7 @@ rpcrt__ctx_no_thread(struct rpcrt_ctx *ctx)
     (void)rpcrt__thread_error(&ctx->result,
                               ctx->stream != NULL ? "stream at" : "wait at",
                               rpcrt_server_address(server, 0));
-    ctx->result.is_busy = true;
+    ctx->result.cause = RPCRT__CAUSE_BUSY;
     if (rpcrt__served_log_once(ctx->served, RPCRT__LOGGED_THREADS)) {
         rpcrt__server_log(server, RPCRT_LOG_WARNING, "%s", ctx->result.text);
     }
@@ -444,10 +445,11 @@ serialize_reply(struct rpcrt_ctx *ctx, const void *frame)
     }
     if (size > size_max) {
         ctx->origin = RPCRT_ORIGIN_RUNTIME;
-        return rpcrt__error_set(&ctx->result, RPCRT_RESOURCE_EXHAUSTED,
-                                "%s: reply of %zu bytes, the client takes %zu "
-                                "(message_size_max)",
-                                method->path, size, size_max);
+        return rpcrt__error_set(
+            &ctx->result, RPCRT_RESOURCE_EXHAUSTED,
+            "%s: reply of %zu bytes" RPCRT__SAYS_CLIENT_TAKES "%zu "
+            "(message_size_max)",
+            method->path, size, size_max);
     }
     if (out == NULL) {
         code = rpcrt__ctx_out_of_memory(ctx);
@@ -475,6 +477,7 @@ apply_stream_error(struct rpcrt_ctx *ctx, enum rpcrt_code code)
          (code == failure->code && ctx->result.text[0] == '\0'))) {
         code =
             rpcrt__error_set(&ctx->result, failure->code, "%s", failure->text);
+        ctx->result.cause = failure->cause;
         ctx->origin = RPCRT_ORIGIN_RUNTIME;
     }
     pthread_mutex_unlock(&ctx->session->lock);
@@ -500,8 +503,7 @@ serialize(struct rpcrt_ctx *ctx, enum rpcrt_code code, const void *frame)
     }
     /* Let the client retry: it hasn't cancelled the call. */
     if (code == RPCRT_CANCELLED && atomic_load(&ctx->ended_by_drain)) {
-        code = rpcrt__error_set(&ctx->result, RPCRT_UNAVAILABLE,
-                                RPCRT__SHUTTING_DOWN);
+        code = rpcrt__error_shutdown(&ctx->result);
     }
     if (ctx->stream != NULL) {
         code = apply_stream_error(ctx, code);
@@ -517,7 +519,7 @@ serialize(struct rpcrt_ctx *ctx, enum rpcrt_code code, const void *frame)
         }
     }
     ctx->result.code = code;
-    if (ctx->refused && ctx->result.is_busy) {
+    if (ctx->refused && ctx->result.cause == RPCRT__CAUSE_BUSY) {
         ctx->details = (const uint8_t *)RPCRT__BUSY_DETAILS;
         ctx->details_size = RPCRT__BUSY_DETAILS_SIZE;
     }

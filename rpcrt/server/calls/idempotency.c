@@ -348,7 +348,8 @@ reject(struct rpcrt_ctx *ctx, enum rpcrt_code code, bool executed,
     ctx->refused = !executed;
     (void)rpcrt__error_set(&ctx->result, code, "%s: %s",
                            ctx->served->method->path, why);
-    ctx->result.is_busy = code == RPCRT_RESOURCE_EXHAUSTED && !executed;
+    ctx->result.cause =
+        rpcrt__busy_if(code == RPCRT_RESOURCE_EXHAUSTED && !executed);
     return RPCRT__IDEMPOTENCY_REJECT;
 }
 

@@ -61,6 +61,18 @@ rpcrt__record_of(struct rpcrt_ctx *ctx, bool has_result)
     return record;
 }
 
+enum rpcrt__error_cause
+rpcrt__ctx_cause(const struct rpcrt_ctx *ctx)
+{
+    /* A handler that the drain has woken ends its call in its own words. The health
+     * service wakes its Watch calls itself, before `draining` is set. */
+    bool is_woken = ctx->has_woken_for_drain ||
+                    (ctx->served->is_health &&
+                     atomic_load(&ctx->server->delay_end_ns) != 0);
+
+    return is_woken ? RPCRT__CAUSE_SHUTDOWN : ctx->result.cause;
+}
+
 /* Start the report of a call. `bits` is from ctx->observed. */
 static void
 report_init(struct rpcrt__report *report, struct rpcrt_ctx *ctx,
@@ -142,6 +154,10 @@ rpcrt__report_tell(struct rpcrt__report *report,
         item->interceptor.observer->trace(item->interceptor.arg,
                                           outcome_for(report, item));
     } else if (item->interceptor.observer != NULL &&
+               item->interceptor.observer->log != NULL && report->logs) {
+        item->interceptor.observer->log(item->interceptor.arg,
+                                        &report->outcome);
+    } else if (item->interceptor.observer != NULL &&
                item->interceptor.observer->logs && report->logs) {
         item->interceptor.end(item->interceptor.arg, report->outcome.ctx,
                               &report->outcome.record);
@@ -195,7 +211,8 @@ log_late_error(struct rpcrt_ctx *ctx, const struct rpcrt_call_record *record)
     if (record->code == RPCRT_OK || record->code == RPCRT_CANCELLED ||
         record->code == RPCRT_DEADLINE_EXCEEDED || ctx->refused ||
         ctx->origin != RPCRT_ORIGIN_HANDLER ||
-        rpcrt__ended_by_shutdown(record) || !ctx->server->chain.has_loggers ||
+        rpcrt__ended_by_shutdown(record->code, rpcrt__ctx_cause(ctx)) ||
+        !ctx->server->chain.has_loggers ||
         !take_quota(ctx->server, RPCRT_OK, &n)) {
         return;
     }
@@ -241,6 +258,7 @@ rpcrt__report_returned(struct rpcrt_ctx *ctx,
         return;
     }
     report_init(ret_report, ctx, record, bits);
+    ret_report->outcome.cause = rpcrt__ctx_cause(ctx);
     if (ctx->is_rejected) {
         ret_report->n_observing = ctx->n_intercepted;
     }
@@ -332,6 +350,7 @@ rpcrt__report_released(struct rpcrt_ctx *ctx, const struct rpcrt__cut *cut)
         record.message = cut->text;
     }
     report_init(&report, ctx, &record, bits);
+    report.outcome.cause = cut != NULL ? cut->cause : rpcrt__ctx_cause(ctx);
     report.outcome.outlives_client = (bits & RPCRT__OBSERVED_RETURN) == 0;
     late = count_now(&report, true);
     if (late != NULL) {
@@ -363,6 +382,7 @@ rpcrt__server_refused(struct rpcrt_server *server,
                    .peer = refusal->peer,
                    .code = refusal->why->code,
                    .message = refusal->why->text},
+        .cause = refusal->why->cause,
         .kind = rpcrt__kind_of(method != NULL ? method->flags : 0)};
     report.begun = 0;
     report.logs = server->chain.has_loggers;

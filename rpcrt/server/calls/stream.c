@@ -9,6 +9,7 @@
 #include "core/thread.h"
 #include "server/calls/codec.h"
 #include "server/sessions/session.h"
+#include "text/phrases.h"
 #include "wire/protobuf/copy.h"
 #include "wire/protobuf/pack.h"
 #include "wire/protobuf/packable.h"
@@ -241,6 +242,7 @@ set_failure(struct rpcrt__failure *failure, const struct rpcrt__error *why)
 {
     rpcrt__free(failure->copy);
     failure->code = why->code;
+    failure->cause = why->cause;
     failure->copy = rpcrt__strdup(why->text);
     failure->text = failure->copy != NULL
                         ? failure->copy
@@ -252,10 +254,13 @@ rpcrt__stream_abort(struct rpcrt__stream *stream,
                     const struct rpcrt__error *why,
                     struct rpcrt__deferred *deferred)
 {
+    const struct rpcrt__cut cut = {
+        .code = why->code, .text = why->text, .cause = why->cause};
+
     if (stream->failure.code == RPCRT_OK) {
         set_failure(&stream->failure, why);
     }
-    return rpcrt__ctx_abort(stream->ctx, why->code, why->text, deferred);
+    return rpcrt__ctx_cut(stream->ctx, &cut, deferred);
 }
 
 enum rpcrt_code
@@ -455,7 +460,7 @@ wait_on_loop(struct rpcrt__stream *stream)
         atomic_fetch_sub(&server->n_loop_waits, 1);
         return;
     }
-    (void)rpcrt__error_set(&why, RPCRT_UNAVAILABLE, RPCRT__SHUTTING_DOWN);
+    (void)rpcrt__error_shutdown(&why);
     if (atomic_load(&ctx->ends_at_drain)) {
         (void)fail(stream, &why);
         return;
@@ -827,11 +832,11 @@ pack(struct rpcrt__stream *stream, const ProtobufCMessage *message,
     }
     size = rpcrt__packed_size(message);
     if (size > ctx->session->message_size_max) {
-        (void)rpcrt__error_set(&why, RPCRT_RESOURCE_EXHAUSTED,
-                               "%s: reply of %zu bytes, the client takes %zu "
-                               "(message_size_max)",
-                               method->path, size,
-                               (size_t)ctx->session->message_size_max);
+        (void)rpcrt__error_set(
+            &why, RPCRT_RESOURCE_EXHAUSTED,
+            "%s: reply of %zu bytes" RPCRT__SAYS_CLIENT_TAKES "%zu "
+            "(message_size_max)",
+            method->path, size, (size_t)ctx->session->message_size_max);
         return fail_unlocked(stream, &why);
     }
     *ret_piece = rpcrt__piece_new((uint32_t)size);
@@ -962,6 +967,6 @@ rpcrt__stream_drain(struct rpcrt__stream *stream)
     struct rpcrt__error why;
 
     RPCRT__HOLDS(&stream->ctx->session->lock);
-    (void)rpcrt__error_set(&why, RPCRT_UNAVAILABLE, RPCRT__SHUTTING_DOWN);
+    (void)rpcrt__error_shutdown(&why);
     (void)fail(stream, &why);
 }

@@ -34,6 +34,7 @@ struct rpcrt__ready;
  * buffer for the message. */
 struct rpcrt__failure {
     enum rpcrt_code code;
+    enum rpcrt__error_cause cause;
     const char *text;
     char *copy; /* the heap copy that `text` points to; NULL if `text` is a
                    constant */

@@ -191,7 +191,7 @@ open_localhost(struct rpcrt__listener *listener,
         if (open_second(listener, options, &first, &why)) {
             return RPCRT_OK;
         }
-        if (--attempts == 0 || strstr(why.text, "in use") == NULL) {
+        if (--attempts == 0 || why.cause != RPCRT__CAUSE_ADDRESS_IN_USE) {
             rpcrt__server_log_here(port->server, RPCRT_LOG_WARNING,
                                    "%s accepts only IPv%d clients: %s",
                                    listener->address, first.ipv6 ? 6 : 4,

@@ -287,7 +287,7 @@ rpcrt__session_is_for_probes(const struct rpcrt__session *session)
 }
 
 /* Queue an error status for the call with the id `call`. Pass RPCRT__REFUSED in
- * `flags` if the call wasn't executed. `is_busy` is as in struct rpcrt__error. This doesn't release the context.
+ * `flags` if the call wasn't executed. `is_busy` is as in rpcrt__error_busy(). This doesn't release the context.
  * Returns false if the status can't be queued; the session must then end. */
 bool rpcrt__session_fail_call(struct rpcrt__session *session, uint64_t call,
                               uint8_t flags, enum rpcrt_code code,

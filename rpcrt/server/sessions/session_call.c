@@ -7,6 +7,7 @@
 #include "core/bulk.h"
 #include "core/metadata_entry.h"
 #include "server/calls/stream.h"
+#include "text/phrases.h"
 #include "wire/protobuf/in_place.h"
 #include <inttypes.h>
 #include <string.h>
@@ -62,16 +63,16 @@ check_limits(struct rpcrt__session *session, const struct rpcrt__served *served,
         return RPCRT_OK;
     }
     if (session->n_live >= options->session_calls_max) {
-        return rpcrt__error_busy(why,
-                                 "%u calls of this connection are in flight, "
-                                 "the server takes no more "
-                                 "(session_calls_max)",
-                                 options->session_calls_max);
+        return rpcrt__error_busy(
+            why,
+            "%u calls of this connection are in flight, "
+            "the server takes no more " RPCRT__SAYS_SESSION_FULL,
+            options->session_calls_max);
     }
     if (n_calls >= options->server_calls_max) {
         return rpcrt__error_busy(why,
                                  "%u calls are in flight, the server takes no "
-                                 "more (server_calls_max)",
+                                 "more " RPCRT__SAYS_SERVER_FULL,
                                  options->server_calls_max);
     }
     if (served->may_block && rpcrt__turns_are_full(server, served)) {
@@ -87,7 +88,7 @@ check_limits(struct rpcrt__session *session, const struct rpcrt__served *served,
                                 "%zu bytes, the server takes no more "
                                 "(session_bytes_max)",
                                 options->session_bytes_max);
-        why->is_busy = size <= rpcrt__session_bytes_max(session);
+        why->cause = rpcrt__busy_if(size <= rpcrt__session_bytes_max(session));
         return why->code;
     }
     return RPCRT_OK;
@@ -291,7 +292,7 @@ check_welcome(const struct rpcrt__session *session,
               const struct rpcrt__call_open *open, struct rpcrt__error *why)
 {
     if (is_too_late(session->server, served, open)) {
-        return rpcrt__error_set(why, RPCRT_UNAVAILABLE, RPCRT__SHUTTING_DOWN);
+        return rpcrt__error_shutdown(why);
     }
     if (rpcrt__session_is_for_probes(session) && !served->is_health) {
         return rpcrt__error_set(why, RPCRT_PERMISSION_DENIED,

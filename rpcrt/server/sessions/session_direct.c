@@ -68,10 +68,10 @@ open_call(struct rpcrt__session *session, struct rpcrt__served *served,
         }
         code = rpcrt__session_open_call(session, served, open, &session->ready,
                                         &deferred, ret_why);
+    } else if (is_revoked(session)) {
+        (void)rpcrt__error_set(ret_why, code, RPCRT__REVOKED("client"));
     } else {
-        (void)rpcrt__error_set(ret_why, code, "%s",
-                               is_revoked(session) ? RPCRT__REVOKED("client")
-                                                   : RPCRT__SHUTTING_DOWN);
+        (void)rpcrt__error_shutdown(ret_why);
     }
     rpcrt__room_use(session, open->call, RPCRT__IN);
     rpcrt__intake_count(session, &session->ready.intake);

@@ -359,8 +359,9 @@ struct rpcrt__tls_failure {
 };
 
 /* Write the message for a failed handshake, from the peer's first bytes or
- * alert, `why`, or the error code. */
-void rpcrt__tls_failure_text(const struct rpcrt__tls_failure *failure,
-                             char text[RPCRT_TEXT_SIZE]);
+ * alert, `why`, or the error code. Returns the cause. */
+enum rpcrt__error_cause
+rpcrt__tls_failure_text(const struct rpcrt__tls_failure *failure,
+                        char text[RPCRT_TEXT_SIZE]);
 
 #endif

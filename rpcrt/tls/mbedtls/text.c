@@ -6,6 +6,7 @@
 #include "tls/mbedtls/internal.h"
 #include "tls/tap.h"
 #include "tls/peer.h"
+#include "text/phrases.h"
 
 #include <mbedtls/net_sockets.h>
 #include <mbedtls/x509.h>
@@ -73,10 +74,11 @@ append_alert(char text[RPCRT_TEXT_SIZE], const struct rpcrt__tls_failure *f)
     }
     if (f->cert_asked && f->own == NULL && found != NULL &&
         !found->about_cert) {
-        rpcrt__tls_append(text,
-                          "the server asked for a client certificate, and none "
-                          "is configured (alert %u)",
-                          f->alert);
+        rpcrt__tls_append(
+            text,
+            "the server asked for a " RPCRT__SAYS_NO_CLIENT_CERTIFICATE
+            " (alert %u)",
+            f->alert);
     } else if (found == NULL) {
         rpcrt__tls_append(text, "the %s ended the handshake (alert %u)", peer,
                           f->alert);
@@ -138,9 +140,22 @@ append_not_tls(char text[RPCRT_TEXT_SIZE], const struct rpcrt__tls_failure *f)
 
 /* -- errors ---------------------------------------------------------------- */
 
+static bool
+is_disconnect(int error)
+{
+    return error == MBEDTLS_ERR_SSL_PEER_CLOSE_NOTIFY ||
+           error == MBEDTLS_ERR_SSL_CONN_EOF ||
+           error == MBEDTLS_ERR_NET_SEND_FAILED ||
+           error == MBEDTLS_ERR_NET_RECV_FAILED;
+}
+
 static const char *
 error_text(int error, bool server)
 {
+    if (is_disconnect(error)) {
+        return server ? "the client left or stalled" RPCRT__PEER_LEFT
+                      : "the server closed the connection in the handshake";
+    }
     if (rpcrt__mbedtls_is_suite_mismatch(error)) {
         return "no cipher suite of " RPCRT__TLS_VERSIONS " in common";
     }
@@ -153,12 +168,6 @@ error_text(int error, bool server)
         return "the client showed no certificate";
     case MBEDTLS_ERR_SSL_ALLOC_FAILED:
         return "out of memory";
-    case MBEDTLS_ERR_SSL_PEER_CLOSE_NOTIFY:
-    case MBEDTLS_ERR_SSL_CONN_EOF:
-    case MBEDTLS_ERR_NET_SEND_FAILED:
-    case MBEDTLS_ERR_NET_RECV_FAILED:
-        return server ? "the client left or stalled" RPCRT__PEER_LEFT
-                      : "the server closed the connection in the handshake";
     default:
         return NULL;
     }
@@ -174,8 +183,8 @@ append_likely_cause(char text[RPCRT_TEXT_SIZE],
     char why[RPCRT_TEXT_SIZE];
 
     if (f->cert_asked && f->own == NULL) {
-        rpcrt__tls_append(text, "; it had asked for a client certificate, and "
-                                "none is configured");
+        rpcrt__tls_append(
+            text, "; it had asked for a " RPCRT__SAYS_NO_CLIENT_CERTIFICATE);
     } else if (f->cert_asked && rpcrt__tls_dates_text(f->own, why)) {
         rpcrt__tls_append(text, "; the client's certificate %s", why);
     } else if (f->cert_asked) {
@@ -184,11 +193,12 @@ append_likely_cause(char text[RPCRT_TEXT_SIZE],
     }
 }
 
-void
+enum rpcrt__error_cause
 rpcrt__tls_failure_text(const struct rpcrt__tls_failure *failure,
                         char text[RPCRT_TEXT_SIZE])
 {
     const char *known = error_text(failure->error, failure->server);
+    enum rpcrt__error_cause cause = RPCRT__CAUSE_HANDSHAKE;
     char reason[128];
 
     text[0] = '\0';
@@ -201,14 +211,16 @@ rpcrt__tls_failure_text(const struct rpcrt__tls_failure *failure,
     } else if (known != NULL) {
         rpcrt__tls_append(text, "%s", known);
         append_likely_cause(text, failure);
+        cause = is_disconnect(failure->error) ? RPCRT__CAUSE_PEER_LEFT : cause;
     } else {
         rpcrt__mbedtls_error_text(failure->error, reason, sizeof reason);
         rpcrt__tls_append(text, "TLS handshake failed: %s", reason);
     }
+    return cause;
 }
 
-void
-rpcrt__tls_external_failure_text(bool server, const char *why,
+enum rpcrt__error_cause
+rpcrt__tls_external_failure_text(bool server, bool has_left, const char *why,
                                  const uint8_t *first, size_t n_first,
                                  char text[RPCRT_TEXT_SIZE])
 {
@@ -220,5 +232,7 @@ rpcrt__tls_external_failure_text(bool server, const char *why,
         .n_first = n_first,
     };
 
-    rpcrt__tls_failure_text(&failure, text);
+    (void)rpcrt__tls_failure_text(&failure, text);
+    return has_left && is_tls(first, n_first) ? RPCRT__CAUSE_PEER_LEFT
+                                              : RPCRT__CAUSE_HANDSHAKE;
 }

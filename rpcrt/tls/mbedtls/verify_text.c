@@ -5,6 +5,7 @@
 /* mbedTLS 2.28 has no accessors for the basic constraints. */
 #define MBEDTLS_ALLOW_PRIVATE_ACCESS
 #include "tls/mbedtls/internal.h"
+#include "text/phrases.h"
 
 #include <mbedtls/asn1.h>
 #include <mbedtls/oid.h>
@@ -144,7 +145,7 @@ rpcrt__tls_describe_flags(struct rpcrt__tls_subject *subject, uint32_t flags)
     }
     if ((flags & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0) {
         rpcrt__tls_add_fault(subject, MBEDTLS_X509_BADCERT_NOT_TRUSTED,
-                             "is signed by no authority in ");
+                             RPCRT__SAYS_UNTRUSTED);
         rpcrt__tls_append(why, "%s", verify->ca_file);
         if (!append_unfit_issuer(subject, crt->next)) {
             (void)append_unfit_issuer(subject, &verify->certs->cas->list);

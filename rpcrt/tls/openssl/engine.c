@@ -176,6 +176,12 @@ conn_recv(void *conn, uint8_t *bytes, size_t *size)
 }
 
 static bool
+conn_has_left(void *conn)
+{
+    return http_secure_has_left(conn);
+}
+
+static bool
 conn_is_rejected(void *conn, char ret_why[RPCRT_TEXT_SIZE])
 {
     return http_secure_is_rejected(conn, ret_why);
@@ -221,6 +227,7 @@ static const struct rpcrt__tls_engine engine = {
     .open = conn_open,
     .free = conn_free,
     .handshake = conn_handshake,
+    .has_left = conn_has_left,
     .send = conn_send,
     .recv = conn_recv,
     .is_rejected = conn_is_rejected,

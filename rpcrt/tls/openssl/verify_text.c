@@ -4,6 +4,7 @@
 #include "tls/openssl/verify_text.h"
 
 #include "core/error.h"
+#include "text/phrases.h"
 #include "tls/openssl/openssl.h"
 #include "tls/x509/name_text.h"
 
@@ -140,7 +141,7 @@ http_verify_text(const SSL *ssl, X509_STORE_CTX *check, X509 *cert,
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-        rpcrt__tls_append(ret_why, " is signed by no authority in %s", ca_file);
+        rpcrt__tls_append(ret_why, " " RPCRT__SAYS_UNTRUSTED "%s", ca_file);
         break;
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:

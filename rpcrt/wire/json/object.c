@@ -5,6 +5,7 @@
 #include "wire/json/parse.h"
 
 #include "core/utf8.h"
+#include "text/phrases.h"
 #include "wire/json/listed.h"
 #include "wire/json/names.h"
 #include "wire/protobuf/fields.h"
@@ -26,8 +27,8 @@ reject_name(struct rpcrt__json_parse *parse, const uint8_t *at,
     }
     if (parse->scan.problem == NULL) {
         (void)snprintf(parse->text, sizeof parse->text, "%s \"%.*s\"%s%s",
-                       reason != NULL ? "field" : "unknown field", (int)size,
-                       name.data, reason != NULL ? ": " : "",
+                       reason != NULL ? "field" : RPCRT__SAYS_UNKNOWN_FIELD,
+                       (int)size, name.data, reason != NULL ? ": " : "",
                        reason != NULL ? reason : "");
         (void)rpcrt__json_parse_reject(parse, at, parse->text);
     }

@@ -10,6 +10,7 @@
 #include "wire/json/buffer.h"
 #include "wire/json/scan.h"
 #include "wire/json/resolver.h"
+#include "core/error.h"
 
 #include <rpcrt/limits.h>
 #include <rpcrt/status.h>
@@ -47,6 +48,7 @@ struct rpcrt__json_parse {
     bool is_lossy; /* set by a route's parser: accept the request, but warn */
     enum rpcrt_code code; /* the status if parsing fails; INVALID_ARGUMENT by
                              default */
+    enum rpcrt__error_cause cause; /* goes with `code` */
     /* The members from here on are large, and start uninitialised. */
     char text[RPCRT_TEXT_SIZE]; /* storage for an error message that is
                                    formatted */

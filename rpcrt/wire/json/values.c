@@ -85,6 +85,9 @@ reject_scalar(struct rpcrt__json_parse *parse,
     static const char google[] = "google.protobuf.";
     const ProtobufCMessageDescriptor *owner = parse->owner;
 
+    if (problem == rpcrt__json_zero && parse->scan.problem == NULL) {
+        parse->cause = RPCRT__CAUSE_ZERO;
+    }
     if (problem == rpcrt__json_zero && owner->message_init != NULL &&
         strncmp(owner->name, google, sizeof google - 1) != 0) {
         (void)snprintf(

@@ -151,13 +151,16 @@ rpcrt__reject_string(struct decoder *decoder, const struct frame *frame,
         set_error(decoder, RPCRT_INVALID_ARGUMENT, frame, field,
                   is_zero ? RPCRT__ZERO_BYTE : "invalid UTF-8",
                   (ptrdiff_t)valid, " of the text");
-        return;
+    } else {
+        (void)rpcrt__error_set(decoder->error, RPCRT_INVALID_ARGUMENT,
+                               "%s.%s: " RPCRT__ZERO_BYTE " at byte %zu of the "
+                               "text; to accept it, generate with "
+                               "--rpcrt_opt=bytes=%s.%s",
+                               type, field->name, valid, type, field->name);
     }
-    (void)rpcrt__error_set(decoder->error, RPCRT_INVALID_ARGUMENT,
-                           "%s.%s: " RPCRT__ZERO_BYTE " at byte %zu of the "
-                           "text; to accept it, generate with "
-                           "--rpcrt_opt=bytes=%s.%s",
-                           type, field->name, valid, type, field->name);
+    if (is_zero) {
+        decoder->error->cause = RPCRT__CAUSE_ZERO;
+    }
 }
 
 bool

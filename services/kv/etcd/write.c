@@ -15,6 +15,7 @@
 #include "kv/convert/replies.h"
 #include "kv/etcd/inner.h"
 #include "kv/lease/keys.h"
+#include "text/service_phrases.h"
 
 /* The overhead of each deleted key in a message to watchers, in bytes. */
 #define CHANGE_SIZE 24u
@@ -165,7 +166,7 @@ found_check(const struct found *found, struct common_error *ret_error)
 {
     if (found->n_deleted > KVS_DELETES_MAX) {
         (void)common_error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                               "more than %u keys to delete at once",
+                               "more than %u keys " KVS_SAYS_TOO_MANY_TO_DELETE,
                                KVS_DELETES_MAX);
         return false;
     }

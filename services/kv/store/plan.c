@@ -4,6 +4,7 @@
  * and the record are written and deleted together.
  */
 #include "kv/store/plan.h"
+#include "text/service_phrases.h"
 
 bool
 kvs_plan_no_memory(struct kvs_request *request)
@@ -461,7 +462,7 @@ plan_delete(struct kvs_plan *plan, const struct kvs_op *op,
     return delete_span(&deleting, &op->range.span) &&
            (!result->more ||
             common_error_set(&plan->write->error, RPCRT_RESOURCE_EXHAUSTED,
-                             "more than %u keys to delete at once",
+                             "more than %u keys " KVS_SAYS_TOO_MANY_TO_DELETE,
                              KVS_DELETES_MAX) == RPCRT_OK);
 }
 

@@ -8,6 +8,7 @@
  */
 #include "kv/raft/core/core.h"
 #include "kv/raft/core/terms.h"
+#include "text/service_phrases.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -571,7 +572,7 @@ entries_take(struct raft *self, const struct kvs_core_message *message)
     if (entries[i]->index <= self->state.commit) {
         (void)common_error_set(self->error, RPCRT_INTERNAL,
                                "a leader replaces entry %" PRIu64
-                               ", which is committed here",
+                               ", which " KVS_SAYS_COMMITTED_HERE,
                                entries[i]->index);
         return;
     }
@@ -840,7 +841,7 @@ submit_check(const struct raft *self, const struct kvs_log_entry *entry)
         (void)common_error_set(
             self->error, RPCRT_FAILED_PRECONDITION,
             self->transferee == 0
-                ? "this member does not lead"
+                ? KVS_SAYS_NO_LEADER
                 : "this member is handing over its leadership");
         return false;
     }
@@ -1041,9 +1042,10 @@ on_leader_message(struct raft *self, const struct kvs_core_message *message)
     if (self->installing) {
         appended_send(self, message->peer);
     } else if (leader_lacks_committed(self, message)) {
-        (void)common_error_set(self->error, RPCRT_INTERNAL,
-                               "the others have forgotten what is committed "
-                               "here: data came back from an old copy");
+        (void)common_error_set(
+            self->error, RPCRT_INTERNAL,
+            "the others have forgotten what " KVS_SAYS_COMMITTED_HERE
+            ": data came back from an old copy");
     } else if (message->type == INSTALL) {
         on_install(self, message);
     } else {

@@ -64,10 +64,10 @@ on_sent(void *sender, unsigned slot)
 }
 
 static void
-on_warning(void *arg, const char *line, bool handshake)
+on_warning(void *arg, const char *line, enum rpcrt__error_cause cause)
 {
     struct link_server *server = arg;
-    (void)handshake;
+    (void)cause;
     pthread_mutex_lock(&server->lock);
     (void)snprintf(server->warning, sizeof(server->warning), "%s", line);
     pthread_mutex_unlock(&server->lock);

@@ -92,10 +92,10 @@ drop(struct rpcrt__handshaker *handshaker, int fd, void *state)
 }
 
 static void
-on_warning(void *arg, const char *line, bool handshake)
+on_warning(void *arg, const char *line, enum rpcrt__error_cause cause)
 {
-    (void)arg;
-    note(handshake && strstr(line, RPCRT__PEER_LEFT) != NULL ? '<' : '?');
+    (void)arg, (void)line;
+    note(cause == RPCRT__CAUSE_PEER_LEFT ? '<' : '?');
 }
 
 static void

@@ -73,8 +73,7 @@ Test(tls_openssl, reports_strangers_but_no_probes)
     raw_write(fd, "\x16\3\1\2", 4);
     (void)close(fd);
     cr_assert(tls_pair_await(&pair, &pair.n_warnings, 1), "no warning");
-    cr_expect_not_null(strstr(pair.warning, RPCRT__PEER_LEFT), "%s",
-                       pair.warning);
+    cr_expect_eq(pair.cause, RPCRT__CAUSE_PEER_LEFT, "%s", pair.warning);
     for (unsigned i = 0; i < 30; i++) {
         (void)close(raw_connect(pair.address));
     }

@@ -100,13 +100,14 @@ server_sent(void *sender, unsigned slot)
 }
 
 static void
-server_warning(void *arg, const char *line, bool handshake)
+server_warning(void *arg, const char *line, enum rpcrt__error_cause cause)
 {
     struct tls_pair *pair = arg;
 
     (void)pthread_mutex_lock(&pair->lock);
     (void)snprintf(pair->warning, sizeof pair->warning, "%s", line);
-    if (handshake) {
+    pair->cause = cause;
+    if (cause != RPCRT__CAUSE_OTHER) {
         pair->n_warnings++;
     }
     (void)pthread_cond_broadcast(&pair->change);

@@ -31,6 +31,7 @@ struct tls_pair {
     pthread_cond_t change;
     unsigned n_warnings;
     char warning[RPCRT_TEXT_SIZE]; /* the last */
+    enum rpcrt__error_cause cause; /* of that */
     unsigned n_peers;
     char peer_address[RPCRT_ADDRESS_SIZE];
     char peer_name[256]; /* "" for none */
