@@ -18,7 +18,7 @@ for folder in "$here/python" "$here/../../examples" "$here/../../bench" \
     (cd "$folder" && mypy --cache-dir "$out/mypy" .)
 done
 (cd "$here/../../runner" && mypy --strict --cache-dir "$out/mypy" run.py evidence.py \
-    ../lint/compile_commands.py ../lint/pointers.py ../rpcrt/callbacks/kinds.py ../lint/tidy.py ../codegen/schemas.py ../pages/docs.py ../pages/call_path.py \
+    ../lint/compile_commands.py ../lint/phrases.py ../lint/pointers.py ../rpcrt/callbacks/kinds.py ../lint/tidy.py ../codegen/schemas.py ../pages/docs.py ../pages/call_path.py \
     ../packaging/checksums.py ../packaging/upgrades.py ../pages/idl_*.py ../released/idl.py ../released/once.py ../rpcrt/client/once/model.py \
     ../interop/nginx_module.py)
 (cd "$here/../../packaging/histories" && mypy --strict --cache-dir "$out/mypy" .)
