@@ -2,8 +2,10 @@
  * What cores do together, one thing after the other.
  */
 #include "tests/kv/raftcore/crew.h"
+#include "text/service_phrases.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* A claim, for several seeds. */
 #define CORE_TEST(claim, n, n_voters)                                          \
@@ -68,6 +70,8 @@ expect_stop(const struct kvs_core_options *options,
     cr_assert_eq(ops->open(options, saved, 1, &error, &actions, &core),
                  RPCRT_OK, "%s", error.text);
     cr_expect_eq(ops->step(core, &event, &error, &actions), RPCRT_INTERNAL);
+    cr_expect_not_null(strstr(error.text, KVS_SAYS_COMMITTED_HERE), "%s",
+                       error.text);
     ops->close(core);
 }
 

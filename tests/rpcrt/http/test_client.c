@@ -5,6 +5,7 @@
 #include "http/fields.h"
 #include "rpcrt/http/host.h"
 #include "support/stream.h"
+#include "text/phrases.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -275,6 +276,7 @@ Test(http_client, pages_are_told_by_their_status, .timeout = 60)
         enum rpcrt_code code;
         const char *text;
     } cases[] = {{"404", RPCRT_UNIMPLEMENTED, "HTTP status 404"},
+                 {"404", RPCRT_UNIMPLEMENTED, RPCRT__SAYS_OTHER_AUTHORITY},
                  {"503", RPCRT_UNAVAILABLE, "HTTP status 503"}};
     static const char page[] = "<h1>Not here</h1>";
     struct visitor client;

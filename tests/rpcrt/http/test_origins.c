@@ -2,6 +2,7 @@
  * What pages of other origins may do from a browser.
  */
 #include "rpcrt/http/ground.h"
+#include "text/phrases.h"
 
 #include <string.h>
 
@@ -37,6 +38,8 @@ Test(http_pages, a_page_of_another_origin_can_do_nothing, .timeout = 30)
         cr_assert_null(answer_field(&answer, "access-control-allow-origin"));
         ask_from_shop(&ground, "POST", "", &answer);
         cr_assert_eq(answer.status, 403);
+        cr_assert_not_null(strstr(answer.body, "\"" RPCRT__SAYS_OTHER_ORIGIN),
+                           "%s", answer.body);
         cr_assert_eq(atomic_load(&ground.probe.n_counted), 0);
     }
 }

@@ -6,6 +6,7 @@
 
 #include "actor/node.client.h"
 #include "common/ids.h"
+#include "text/phrases.h"
 
 #include <kv/v1/kv.client.h>
 #include <pthread.h>
@@ -338,5 +339,7 @@ Test(messages, of_strangers_are_refused)
                                                secrets[i]) == RPCRT_OK);
         cr_expect_eq(actor_node_deliver(call, &request, &reply),
                      RPCRT_PERMISSION_DENIED, "%s", rpcrt_call_message(call));
+        cr_expect_not_null(
+            strstr(rpcrt_call_message(call), RPCRT__SAYS_NOT_A_MEMBER));
     }
 }

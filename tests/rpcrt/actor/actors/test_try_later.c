@@ -4,6 +4,9 @@
 #include "tests/rpcrt/actor/actors/system.h"
 
 #include "core/busy.h"
+#include "text/phrases.h"
+#include "actor/node.client.h"
+#include "actor/system.h"
 #include <pthread.h>
 #include <rpcrt/details.h>
 #include <unistd.h>
@@ -13,6 +16,27 @@ hold_ben(void *channel)
 {
     (void)account_do_hold(channel, "ben", 0);
     return NULL;
+}
+
+/* Deliver a message as another process does, and expect it to be refused with `phrase`. */
+static void
+expect_refusal(const struct node *node, const char *service, const char *phrase)
+{
+    static const char secret[] = "0123456789abcdef0123456789abcdef";
+    Rpcrt__Actor__V1__Message request = RPCRT__ACTOR__V1__MESSAGE__INIT;
+    Rpcrt__Actor__V1__Address address = RPCRT__ACTOR__V1__ADDRESS__INIT;
+    const Rpcrt__Actor__V1__Delivered *reply;
+
+    CALL(call, node->channel);
+    atomic_store(&node->actors->secret,
+                 secret); /* it has none without a store */
+    address.service = service;
+    address.key = "ben";
+    request.to = request.from = &address;
+    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT__NODE_SECRET, secret),
+                 RPCRT_OK);
+    cr_expect_neq(actor_node_deliver(call, &request, &reply), RPCRT_OK);
+    cr_expect_str_eq(rpcrt_call_message(call), phrase);
 }
 
 Test(try_later, is_the_advice_of_a_full_mailbox, .timeout = 60)
@@ -43,6 +67,9 @@ Test(try_later, is_the_advice_of_a_full_mailbox, .timeout = 60)
     cr_expect(rpcrt_call_retry_info(refused, &delay_ms), "%s",
               rpcrt_call_message(refused));
     cr_expect_eq(delay_ms, RPCRT__BUSY_MS);
+    /* The other processes know these refusals by their words. */
+    expect_refusal(&node, "test.actors.Account", RPCRT__SAYS_MAILBOX_IS_FULL);
+    expect_refusal(&node, "test.actors.Absent", RPCRT__SAYS_NOT_THE_HOST);
     atomic_store(&account_release, true);
     (void)pthread_join(holder, NULL);
 }

@@ -5,6 +5,7 @@
 #include "rpcrt/client/supplied/ways.h"
 #include "support/tunnel.h"
 #include "net/http_proxy.h"
+#include "text/phrases.h"
 
 #include <rpcrt/otlp.h>
 #include <stdio.h>
@@ -149,7 +150,7 @@ Test(proxy, is_refused_by_plaintext_here)
     struct rpcrt_channel_options options = {.proxy = tunnel.url,
                                             .plaintext_here = true};
     expect_error(rpcrt_channel_new("tcp://127.0.0.1:1", &options, &made),
-                 RPCRT_INVALID_ARGUMENT, "plaintext_here");
+                 RPCRT_INVALID_ARGUMENT, RPCRT__SAYS_PLAINTEXT_INDIRECT);
 
     /* Now only the first address lacks TLS. */
     bed_tls(&unused, &tls);
