@@ -178,3 +178,36 @@ Test(crowd_tls, a_client_that_gets_no_turn_waits_twice_as_long)
     }
     (void)close(deaf);
 }
+
+static atomic_uint n_left;
+
+static void
+expect_information(void *, enum rpcrt_log_level level, const char *line)
+{
+    if (strstr(line, "TLS handshake with") != NULL) {
+        cr_expect_eq(level, RPCRT_LOG_INFO, "%s", line);
+        n_left++;
+    }
+}
+
+Test(crowd_tls, a_client_that_resets_its_handshake_causes_no_warning)
+{
+    const struct rpcrt_server_options options = {.log = expect_information};
+    const struct linger reset = {.l_onoff = 1};
+    static struct probe probe;
+
+    for (unsigned i = 0; i < 2; i++) {
+        SERVER_OF(server, serve(&probe, i, &options));
+        n_left = 0;
+        /* A reset before the handshake has begun isn't logged. */
+        for (uint32_t ms = 10; n_left == 0; ms *= 2) {
+            int fd = stall(server);
+
+            bed_sleep_ms(ms);
+            cr_assert_eq(
+                setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
+            (void)close(fd);
+            bed_sleep_ms(ms);
+        }
+    }
+}

@@ -201,6 +201,28 @@ Test(zeros, are_rejected_by_a_server_which_logs_the_remedy_once)
     cr_expect_eq(n_warnings, 1);
 }
 
+/* The second request fails too, with a message that has the words of the first. */
+Test(zeros, in_json_get_the_remedy_and_other_errors_do_not)
+{
+    static const char *const bodies[] = {"{\"text\":\"\\u0000\"}",
+                                         "{\"U+0000 in a string\":1}"};
+    struct answer answer;
+
+    for (size_t i = 0; i < 2; i++) {
+        GROUND(ground,
+               &(struct ground_options){.server = {.log = count_warning},
+                                        .before = serve_echo});
+        VISITOR(visitor, &ground);
+        visitor_say(
+            &visitor,
+            "POST /test.lent.Lent/Get HTTP/1.1\r\nHost: localhost\r\n"
+            "content-type: application/json\r\ncontent-length: %zu\r\n\r\n%s",
+            strlen(bodies[i]), bodies[i]);
+        visitor_expect(&visitor, 400, &answer);
+    }
+    cr_expect_eq(n_warnings, 1);
+}
+
 Test(zeros, are_replaced_by_a_server_on_request)
 {
     GROUND(ground, &(struct ground_options){.server = {.replace_zeros = true},
