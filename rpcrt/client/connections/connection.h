@@ -16,8 +16,8 @@
 #ifndef RPCRT_CLIENT_CONNECTIONS_CONNECTION_H
 #define RPCRT_CLIENT_CONNECTIONS_CONNECTION_H
 
-#include "client/connections/allowance.h"
-#include "client/retries/backlog.h"
+#include "native/client/allowance.h"
+#include "native/client/backlog.h"
 #include "client/calls/call.h"
 #include "client/balancing/endpoint.h"
 #include "client/balancing/health.h"

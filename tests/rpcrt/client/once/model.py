@@ -1,4 +1,4 @@
-"""An exhaustive model of `once` calls: client/retries/retry.c, client/retries/backlog.c and server/calls/idempotency.c.
+"""An exhaustive model of `once` calls: client/retries/retry.c, native/client/backlog.c and server/calls/idempotency.c.
 
     model.py [-v] [--deep]
 

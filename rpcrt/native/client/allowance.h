@@ -7,8 +7,8 @@
  * Each stream has its own allowance, and all single requests share one. Hold the
  * channel's lock.
  */
-#ifndef RPCRT_CLIENT_CONNECTIONS_ALLOWANCE_H
-#define RPCRT_CLIENT_CONNECTIONS_ALLOWANCE_H
+#ifndef RPCRT_NATIVE_CLIENT_ALLOWANCE_H
+#define RPCRT_NATIVE_CLIENT_ALLOWANCE_H
 
 #include "core/list.h"
 

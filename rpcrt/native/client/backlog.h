@@ -9,8 +9,8 @@
  *
  * Hold the channel's lock.
  */
-#ifndef RPCRT_CLIENT_RETRIES_BACKLOG_H
-#define RPCRT_CLIENT_RETRIES_BACKLOG_H
+#ifndef RPCRT_NATIVE_CLIENT_BACKLOG_H
+#define RPCRT_NATIVE_CLIENT_BACKLOG_H
 
 #include "core/list.h"
 

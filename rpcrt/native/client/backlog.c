@@ -1,4 +1,4 @@
-#include "client/retries/backlog.h"
+#include "native/client/backlog.h"
 
 #include "client/connections/connection.h"
 

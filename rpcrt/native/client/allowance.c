@@ -1,4 +1,4 @@
-#include "client/connections/allowance.h"
+#include "native/client/allowance.h"
 
 #include "client/calls/stream.h"
 
