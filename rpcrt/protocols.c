@@ -1,96 +1,17 @@
+/*
+ * Names the protocols' tables, and chooses between them by an address's scheme. It is
+ * the only file that knows both native/ and http/.
+ */
 #include "client/connections/transport.h"
+#include "http/runtime/connection.h"
+#include "native/client/protocol.h"
 
-#include "core/keep_loaded.h"
-#include "core/host.h"
-#include <dlfcn.h>
-#include <errno.h>
 #include <rpcrt/channel.h>
-#include <rpcrt/transport.h>
-#include <stdatomic.h>
 #include <string.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
-#define HTTP_LIBRARY "librpcrt-http.so.0"
-
-/* -- the native transport -------------------------------------------------- */
-
-static enum rpcrt_code
-native_check(const char *address, bool tls, struct rpcrt__error *ret_error)
-{
-    return rpcrt__address_check(address, tls, false, ret_error);
-}
-
-static enum rpcrt_code
-native_identity_new(const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
-                    void **ret_identity)
-{
-    struct rpcrt__tls_identity *identity;
-    enum rpcrt_code code =
-        rpcrt__tls_identity_new(tls, false, ret_error, &identity);
-
-    if (code == RPCRT_OK) {
-        *ret_identity = identity;
-    }
-    return code;
-}
-
-static enum rpcrt_code
-native_open(const struct rpcrt__client_link_options *options, void *identity,
-            const struct rpcrt__client_link_events *events, void *arg,
-            struct rpcrt__error *ret_error, void **ret_link)
-{
-    struct rpcrt__client_link_options own = *options;
-    struct rpcrt__client_link *link;
-    enum rpcrt_code code;
-
-    own.tls = identity;
-    code = rpcrt__client_link_new(&own, events, arg, ret_error, &link);
-    if (code == RPCRT_OK) {
-        *ret_link = link;
-    }
-    return code;
-}
+/* -- clients --------------------------------------------------------------- */
 
 static const char *const native_secure_schemes[] = {"tls+tcp://", NULL};
-
-static const struct rpcrt__client_transport native = {
-    .check = native_check,
-    .identity_new = native_identity_new,
-    .identity_free = rpcrt__tls_identity_free,
-    .identity_reread = rpcrt__tls_identity_reread,
-    .identity_renew = rpcrt__tls_identity_renew,
-    .open = native_open,
-    .dial = rpcrt__client_link_dial,
-    .send = rpcrt__client_link_send,
-    .poll = rpcrt__client_link_poll,
-    .wake = rpcrt__client_link_wake,
-    .disconnect = rpcrt__client_link_disconnect,
-    .moved = rpcrt__client_link_moved,
-    .is_revoked = rpcrt__client_link_is_revoked,
-    .free = rpcrt__client_link_free};
-
-/* -- the HTTP transport ---------------------------------------------------- */
-
-/* The HTTP transport's table; NULL until librpcrt-http is attached. */
-static _Atomic(const struct rpcrt__client_transport *) http_transport;
-
-bool
-rpcrt_transport_add_client(const void *transport, unsigned version)
-{
-    if (version != RPCRT__HOST_VERSION) {
-        return false;
-    }
-    /* From now on, each library points into the other. Either may have come
-     * with a module that its host unloads. */
-    if (transport != NULL && transport != atomic_load(&http_transport)) {
-        rpcrt__keep_loaded(transport);
-        rpcrt__keep_loaded(&native);
-    }
-    atomic_store(&http_transport,
-                 (const struct rpcrt__client_transport *)transport);
-    return true;
-}
 
 /* The HTTP transport's schemes, listed here because they are needed before its
  * library is loaded. */
@@ -112,72 +33,31 @@ begins(const char *text, const char *const *schemes)
     return *schemes != NULL;
 }
 
-/* Explain why dlopen() has failed with errno `number`. In a shortage, dlerror()
- * may blame a missing file, since the search goes on in other folders. */
-static enum rpcrt_code
-load_error(const char *address, int number, struct rpcrt__error *ret_error)
+static bool
+is_http(const char *address)
 {
-    const char *reason = dlerror();
-    char scratch[RPCRT__ERRNO_SIZE];
-
-    if (number == ENOMEM || number == EMFILE || number == ENFILE) {
-        return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                "%s: " HTTP_LIBRARY " can't be loaded: %s",
-                                address, rpcrt__errno_text(number, scratch));
-    }
-    return rpcrt__error_set(
-        ret_error, RPCRT_INVALID_ARGUMENT,
-        "%s: HTTP is a library of its own, and " HTTP_LIBRARY
-        " can't be loaded: install it, or link with -lrpcrt-http and call "
-        "rpcrt_http_enable_clients() (%s)",
-        address, reason != NULL ? reason : "it has another version");
+    return begins(address, http_schemes) || begins(address, unix_schemes);
 }
 
-/* Load and attach librpcrt-http with dlopen() if necessary, so that a program
- * needn't link it. `address` is for the error message. */
-static enum rpcrt_code
-load(const char *address, struct rpcrt__error *ret_error)
+const struct rpcrt__client_protocol *
+rpcrt__client_protocol_of(const char *address)
 {
-    void *library;
-    rpcrt_http_attach_fn *attach;
-    int fd;
-
-    if (atomic_load(&http_transport) != NULL) {
-        return RPCRT_OK;
-    }
-    errno = 0;
-    library = dlopen(HTTP_LIBRARY, RTLD_NOW | RTLD_LOCAL);
-    if (library == NULL) {
-        /* glibc's loader doesn't set errno if it can't open a file. */
-        if (errno != ENOMEM && (fd = eventfd(0, EFD_CLOEXEC)) >= 0) {
-            (void)close(fd);
-        }
-        return load_error(address, errno, ret_error);
-    }
-    *(void **)&attach = dlsym(library, "rpcrt_http_attach");
-    if (attach != NULL) {
-        (void)rpcrt_transport_add_client(
-            attach(rpcrt_transport_host(RPCRT__HOST_VERSION),
-                   RPCRT__HOST_VERSION),
-            RPCRT__HOST_VERSION);
-    }
-    return atomic_load(&http_transport) != NULL
-               ? RPCRT_OK
-               : load_error(address, 0, ret_error);
+    return is_http(address) ? &rpcrt__http_client_protocol
+                            : &rpcrt__native_client_protocol;
 }
 
 enum rpcrt_code
 rpcrt__transport_find(const char *address, struct rpcrt__error *ret_error,
                       const struct rpcrt__client_transport **ret_transport)
 {
-    if (!begins(address, http_schemes) && !begins(address, unix_schemes)) {
-        *ret_transport = &native;
+    if (!is_http(address)) {
+        *ret_transport = &rpcrt__native_client_transport;
         return RPCRT_OK;
     }
-    if (load(address, ret_error) != RPCRT_OK) {
+    if (rpcrt__http_load(address, ret_error) != RPCRT_OK) {
         return ret_error->code;
     }
-    *ret_transport = atomic_load(&http_transport);
+    *ret_transport = rpcrt__http_client_transport();
     return RPCRT_OK;
 }
 
@@ -215,14 +95,15 @@ rpcrt__transports_secure(
     unsigned n = 0;
 
     if (has_unknown_scheme(address) || names(address, native_secure_schemes)) {
-        ret_list[n++] = &native;
+        ret_list[n++] = &rpcrt__native_client_transport;
     }
     if (strncmp(address, "file://", 7) == 0 ||
         names(address, http_secure_schemes)) {
-        if (load(address, ret_error) == RPCRT_RESOURCE_EXHAUSTED) {
+        if (rpcrt__http_load(address, ret_error) == RPCRT_RESOURCE_EXHAUSTED) {
             return RPCRT_RESOURCE_EXHAUSTED;
         }
-        ret_list[n] = atomic_load(&http_transport); /* NULL if not installed */
+        ret_list[n] =
+            rpcrt__http_client_transport(); /* NULL if not installed */
     }
     return RPCRT_OK;
 }

@@ -92,22 +92,22 @@ request_size(const struct rpcrt_call *call)
     return call->out_size - call->out_metadata_size;
 }
 
-/* Return true if a call's metadata is too large for the frames of a native
- * connection, which only a raised metadata_size_max permits. A retry's own
+/* Return true if a call's metadata is too large for its connection,
+ * which only a raised metadata_size_max permits. A retry's own
  * entries are written later, so assume their largest size. */
 static bool
-overflows_frame(const struct rpcrt__connection *connection,
-                const struct rpcrt_call *call)
+has_too_much_metadata(const struct rpcrt__connection *connection,
+                      const struct rpcrt_call *call)
 {
     size_t extra_size;
 
-    if (call->channel->options.metadata_size_max == RPCRT_METADATA_BYTES_MAX ||
-        connection->transport->call != NULL) {
+    if (call->channel->options.metadata_size_max ==
+        connection->metadata_size_max) {
         return false;
     }
     extra_size =
         call->attempts.n == 1 ? call->attempts.extra_size : RPCRT__EXTRA_SIZE;
-    return call->out_metadata_size + extra_size > RPCRT_METADATA_BYTES_MAX;
+    return call->out_metadata_size + extra_size > connection->metadata_size_max;
 }
 
 /* Longer keys are cut, which keeps a reserved prefix. */
@@ -169,7 +169,7 @@ attach_or_fail(struct rpcrt__connection *connection, struct rpcrt_call *call,
             call, RPCRT_RESOURCE_EXHAUSTED, RPCRT_ORIGIN_LOCAL, delivery,
             "%s: request of %u bytes, the server takes %u (message_size_max)",
             call->method->path, size, connection->message_size_max);
-    } else if (overflows_frame(connection, call)) {
+    } else if (has_too_much_metadata(connection, call)) {
         set_peer(call, connection->endpoint);
         rpcrt__call_fail(
             call, RPCRT_RESOURCE_EXHAUSTED, RPCRT_ORIGIN_LOCAL, delivery,
@@ -364,11 +364,11 @@ try_assign(struct rpcrt_channel *channel, struct rpcrt_call *call,
     return true;
 }
 
-/* The limit on the total bytes of calls sent with the HELLO. Even a slow link
+/* The limit on the total bytes of calls sent with the greeting. Even a slow link
  * must deliver them before the server stops waiting for that message. */
 #define EARLY_SIZE_MAX (16u << 10)
 
-/* Return true if a call may be sent before the server's HELLO. The call must
+/* Return true if a call may be sent before the server's greeting. The call must
  * have no side effects, so that it can be resent, and no server may have
  * executed it already. Metadata may hold a token, so a call with metadata needs
  * TLS to identify the server. */
@@ -378,7 +378,8 @@ may_send_early(const struct rpcrt_call *call,
 {
     return (call->method->flags & RPCRT_METHOD_NO_SIDE_EFFECTS) != 0 &&
            !rpcrt__sends_stream(call) && !call->attempts.bound &&
-           !call->attempts.may_have_run && !overflows_frame(connection, call) &&
+           !call->attempts.may_have_run &&
+           !has_too_much_metadata(connection, call) &&
            (call->n_out_metadata == 0 ||
             rpcrt__address_is_tls(connection->endpoint->address));
 }

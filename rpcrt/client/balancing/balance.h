@@ -19,7 +19,7 @@ void rpcrt__channel_assign_waiting(struct rpcrt_channel *channel,
                                    struct rpcrt__delivery *delivery);
 
 /* Attach the waiting calls that may be sent together with a new connection's
- * HELLO. Only a channel with a single address does this. If the connection
+ * greeting. Only a channel with a single address does this. If the connection
  * fails to open, the calls go back to waiting. */
 void rpcrt__channel_assign_early(struct rpcrt__connection *connection);
 

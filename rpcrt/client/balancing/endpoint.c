@@ -15,6 +15,7 @@
 #include "core/thread.h"
 #include "core/wait.h"
 #include "net/threads.h"
+#include "tls/peer.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -291,8 +292,8 @@ rpcrt__channel_lost(struct rpcrt_channel *channel,
     if (endpoint->current == connection) {
         lose_current(endpoint);
     }
-    rpcrt__list_move(&connection->allowance.waiting, &connection->sending);
-    rpcrt__list_move(&connection->backlog.calls, &connection->sending);
+    rpcrt__list_move(&connection->set_aside, &connection->sending);
+    connection->protocol->recall(connection);
     RPCRT__EACH(struct rpcrt_call, call, queue, &connection->sending)
     {
         if (!call->attempt.written) {

@@ -168,9 +168,6 @@ start(struct rpcrt__connection *connection, uint64_t now_ns)
 {
     struct rpcrt_channel *channel = connection->channel;
     struct rpcrt__health *health = &connection->health;
-    size_t metadata_size_max = connection->transport->call != NULL
-                                   ? channel->options.metadata_size_max
-                                   : RPCRT_METADATA_BYTES_MAX;
 
     /* An only server gets all calls whatever its status. */
     if (!rpcrt__health_is_on(channel) || channel->n_endpoints < 2 ||
@@ -179,15 +176,14 @@ start(struct rpcrt__connection *connection, uint64_t now_ns)
     }
     health->started_ns = now_ns;
     health->due_ns = RPCRT__NEVER;
-    if (strncmp(connection->endpoint->address, "connect", strlen("connect")) ==
-        0) {
+    if (connection->lacks_watch) {
         rpcrt__warn_once(
             "healthCheckConfig has no effect at Connect addresses");
         return false;
     }
     if ((health->watch == NULL &&
          rpcrt_call_new(channel, 0, &health->watch) != RPCRT_OK) ||
-        !prepare(health->watch, metadata_size_max) ||
+        !prepare(health->watch, connection->metadata_size_max) ||
         !rpcrt__connection_enqueue(connection, health->watch)) {
         rpcrt__health_ended(connection, RPCRT_RESOURCE_EXHAUSTED,
                             RPCRT_ORIGIN_LOCAL);

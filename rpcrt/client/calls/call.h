@@ -39,8 +39,7 @@
 enum rpcrt__call_state {
     RPCRT__CALL_IDLE,    /* not started, or ended */
     RPCRT__CALL_WAITING, /* waiting for a connection, or for its next attempt */
-    RPCRT__CALL_SENDING, /* in a connection's `sending` list or backlog, with
-                            frames to write */
+    RPCRT__CALL_SENDING, /* on a connection, with something to send */
     RPCRT__CALL_SENT
 };
 
@@ -76,15 +75,16 @@ struct rpcrt__attempt {
     uint32_t out_sent;       /* bytes of the call's `out` that are written */
     uint32_t retry_after_ms; /* from Retry-After, or 0 */
     bool written;            /* at least partly written to the connection */
+    bool is_held; /* its protocol or link holds it back: see hold_reason() */
     bool headers_received;
     bool bare_headers;  /* they had no metadata, which forbids no retry */
     bool reply_open;    /* the reply has begun to arrive */
     bool has_message;   /* a single reply is whole, but had no END */
     bool refused;       /* the server reported that it didn't execute it */
-    bool unsent;        /* `refused`: it never left an HTTP link's queue */
+    bool unsent;        /* `refused`: it never left its link's queue */
     bool maybe_refused; /* a peer claimed that, without proof */
     bool mismatched;    /* no reply or a second one: the server streams */
-    bool window_due;    /* has a single reply, but must send a WINDOW */
+    bool window_due;    /* has a single reply, but must grant a window */
 };
 
 static inline void
@@ -152,8 +152,6 @@ struct rpcrt_call {
     bool has_reply_metadata; /* reply metadata or details may be set, and need a
                                 reset */
     bool lacks_key;          /* its idempotency key awaits the kernel's seed */
-    bool queued;             /* waiting in an HTTP link for a free stream */
-    bool in_backlog;         /* waiting in its native connection's backlog */
     bool may_have_run;
     bool had_slots; /* the previous use's slots are still to be discarded */
     uint8_t

@@ -91,18 +91,6 @@ rpcrt__poll_is_mine(const struct rpcrt_channel *channel)
 
 /* -- polling --------------------------------------------------------------- */
 
-/* Poll a native link once without blocking. After a send that promised a poll,
- * no other thread reads the connection until this one has polled, even if the
- * call has already ended. */
-static void
-poll_at_least_once(const struct rpcrt__connection *connection)
-{
-    if (connection->transport->call == NULL) {
-        connection->transport->wake(connection->link);
-        (void)connection->transport->poll(connection->link);
-    }
-}
-
 static void
 poll_link(struct rpcrt__poller *poller)
 {
@@ -113,7 +101,7 @@ poll_link(struct rpcrt__poller *poller)
 
     call->poller = poller;
     if (!atomic_compare_exchange_strong(&call->blocked, &found, RPCRT__POLLS)) {
-        poll_at_least_once(connection);
+        connection->protocol->skip_poll(connection);
         return;
     }
     while (atomic_load(&call->blocked) == RPCRT__POLLS) {
@@ -123,7 +111,7 @@ poll_link(struct rpcrt__poller *poller)
         }
     }
     if (!polled) {
-        poll_at_least_once(connection);
+        connection->protocol->skip_poll(connection);
     }
     found = RPCRT__POLLS;
     if (!atomic_compare_exchange_strong(&call->blocked, &found, RPCRT__AWAKE) &&

@@ -1,6 +1,6 @@
 /*
- * The client side of a stream: the functions through which the connection moves
- * frames, and the program's send, receive, close and finish. call.c opens the
+ * The client side of a stream: the functions through which the protocol moves
+ * messages, and the program's send, receive, close and finish. call.c opens the
  * stream.
  */
 #include "client/calls/stream.h"
@@ -119,7 +119,7 @@ rpcrt__call_stream_free(struct rpcrt_call *call, struct rpcrt__arena *lent)
     call->stream = NULL;
 }
 
-/* -- frames ---------------------------------------------------------------- */
+/* -- for the protocol ------------------------------------------------------ */
 
 static bool
 sends(const struct rpcrt_call *call)
@@ -128,7 +128,7 @@ sends(const struct rpcrt_call *call)
 }
 
 bool
-rpcrt__call_stream_has_frames(const struct rpcrt_call *call)
+rpcrt__call_stream_has_output(const struct rpcrt_call *call)
 {
     const struct rpcrt__call_stream *stream = call->stream;
 
@@ -136,43 +136,6 @@ rpcrt__call_stream_has_frames(const struct rpcrt_call *call)
     return rpcrt__inflow_owes(&stream->in) ||
            (sends(call) && !stream->allowance.has_asked &&
             rpcrt__outflow_ready(&stream->out, true));
-}
-
-size_t
-rpcrt__call_stream_frames_size(const struct rpcrt_call *call)
-{
-    /* `queued` includes RPCRT__MESSAGE_COST per message, which covers the frame
-     * headers unless a message needs many frames. */
-    return 2 * (size_t)RPCRT__FRAME_SIZE + 4 + call->stream->out.queued;
-}
-
-uint8_t *
-rpcrt__call_stream_put(struct rpcrt_call *call, uint8_t *at, const uint8_t *end,
-                       struct rpcrt__gaps *gaps)
-{
-    struct rpcrt__call_stream *stream = call->stream;
-    struct rpcrt__allowance *allowance = &call->connection->allowance;
-    size_t cost = rpcrt__outflow_next_cost(&stream->out);
-    size_t writable = rpcrt__outflow_writable(&stream->out);
-    struct rpcrt__piece *piece =
-        stream->out.retain_sent && !rpcrt__list_empty(&stream->out.pieces)
-            ? RPCRT__ELEMENT(stream->out.pieces.next, struct rpcrt__piece, node)
-            : NULL;
-
-    if (rpcrt__inflow_owes(&stream->in)) {
-        return rpcrt__inflow_put_grant(&stream->in, call->by_id.id, at, end);
-    }
-    if (cost > 0 &&
-        !rpcrt__allowance_covers(allowance, &stream->allowance, cost)) {
-        return rpcrt__allowance_ask(&stream->allowance, call->by_id.id, cost,
-                                    at, end);
-    }
-    at = rpcrt__outflow_put(&stream->out, call->by_id.id, true, at, end, gaps);
-    if (at != NULL) {
-        rpcrt__allowance_take(allowance, &stream->allowance, cost);
-    }
-    rpcrt__call_stream_drained(call, piece, writable);
-    return at;
 }
 
 void
@@ -195,7 +158,7 @@ void
 rpcrt__call_stream_schedule(struct rpcrt_call *call)
 {
     if (call->state == RPCRT__CALL_SENT &&
-        rpcrt__call_stream_has_frames(call)) {
+        rpcrt__call_stream_has_output(call)) {
         call->state = RPCRT__CALL_SENDING;
         rpcrt__list_append(&call->connection->sending, &call->queue);
     }
@@ -589,11 +552,12 @@ take(struct rpcrt_call *call)
     }
     piece = rpcrt__inflow_take(&stream->in);
     if (piece != NULL) {
-        rpcrt__inflow_grow(&stream->in, piece->size,
-                           call->connection != NULL
-                               ? call->connection->credits.rtt.round_trip_ns
-                               : 0,
-                           RPCRT__WINDOW_MAX);
+        rpcrt__inflow_grow(
+            &stream->in, piece->size,
+            call->connection != NULL
+                ? call->connection->protocol->round_trip_ns(call->connection)
+                : 0,
+            RPCRT__WINDOW_MAX);
         if (is_readable(call)) {
             rpcrt__queue_report_stream(call);
         }

@@ -11,6 +11,12 @@
 #include "client/retries/replay.h"
 #include "wire/flow.h"
 
+/* The room for messages that a server has granted, if its protocol has to ask. */
+struct rpcrt__own_allowance {
+    uint32_t left;
+    bool has_asked;
+};
+
 struct rpcrt__call_stream {
     struct rpcrt__outflow out;
     struct rpcrt__replay replay;
@@ -45,19 +51,11 @@ const struct rpcrt_method *rpcrt__call_stream_leave(struct rpcrt_call *call);
 void rpcrt__call_stream_free(struct rpcrt_call *call,
                              struct rpcrt__arena *lent);
 
-/* -- for the connection [locked] ------------------------------------------- */
+/* -- for the protocol [locked] --------------------------------------------- */
 
 /* Return true if a stream has a message, a half-close or a window update ready
  * to send. */
-bool rpcrt__call_stream_has_frames(const struct rpcrt_call *call);
-
-/* Return an estimate of the total size of the stream's pending frames. */
-size_t rpcrt__call_stream_frames_size(const struct rpcrt_call *call);
-
-/* Write the stream's next frame at `at`, and return its end. Returns NULL if
- * too little space is left before `end`. `gaps` may be NULL. */
-uint8_t *rpcrt__call_stream_put(struct rpcrt_call *call, uint8_t *at,
-                                const uint8_t *end, struct rpcrt__gaps *gaps);
+bool rpcrt__call_stream_has_output(const struct rpcrt_call *call);
 
 /* Update the stream after part of its send queue was written: keep a finished
  * message for replay, and wake a blocked sender. `writable` is the queue's free
@@ -67,7 +65,7 @@ void rpcrt__call_stream_drained(struct rpcrt_call *call,
                                 struct rpcrt__piece *piece, size_t writable);
 
 /* Put the call back on its connection's `sending` list, if its stream has
- * frames to send. */
+ * something to send. */
 void rpcrt__call_stream_schedule(struct rpcrt_call *call);
 
 /* Receive part of a stream message, and wake the reader once a whole message is
@@ -87,16 +85,5 @@ void rpcrt__call_stream_signal(struct rpcrt_call *call);
  * stay readable, unless the call ended locally, as by a cancellation or its
  * deadline. */
 void rpcrt__call_stream_end(struct rpcrt_call *call);
-
-/* Return by how many bytes the server's window must grow, after a call's single reply,
- * so that the server could begin a second message. */
-static inline uint32_t
-rpcrt__window_missing(const struct rpcrt_call *call)
-{
-    uint64_t needed = (uint64_t)call->reply_size + RPCRT__MESSAGE_COST + 1;
-    uint32_t window = call->channel->options.stream_window;
-
-    return needed > window ? (uint32_t)(needed - window) : 0;
-}
 
 #endif

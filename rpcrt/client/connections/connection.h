@@ -1,13 +1,11 @@
 /*
- * One connection of a channel, over a client link (client/link.h). On the
- * native transport, it writes calls as frames and reads the replies. On a
- * direct transport (HTTP), it passes calls and responses as structs.
+ * One connection of a channel, over a client link (client/link.h). Each protocol
+ * embeds it in a struct of its own, and sends and receives its calls
+ * (client/protocol.h).
  *
- *   DIALING --connected--> HELLO --server's HELLO--> UP
+ *   DIALING --connected--> GREETING --server's limits known--> UP
  *   UP --GOAWAY, or endpoint removed--> DRAINING --no calls left--> DEAD
  *   any state --error, or channel closed--> DEAD
- *
- * A direct transport exchanges no HELLO, and goes straight on to UP.
  *
  * The endpoint's thread creates, opens and frees a connection. The connection
  * owns its link, but not its calls. Hold the channel's lock unless a function's
@@ -16,28 +14,18 @@
 #ifndef RPCRT_CLIENT_CONNECTIONS_CONNECTION_H
 #define RPCRT_CLIENT_CONNECTIONS_CONNECTION_H
 
-#include "native/client/allowance.h"
-#include "native/client/backlog.h"
 #include "client/calls/call.h"
 #include "client/balancing/endpoint.h"
 #include "client/balancing/health.h"
-#include "native/wire/credits.h"
-#include "native/wire/native.h"
+#include "client/protocol.h"
+#include "wire/call.h"
 
 enum rpcrt__connection_state {
     RPCRT__CONNECTION_DIALING,
-    RPCRT__CONNECTION_HELLO, /* waiting for the server's first message */
+    RPCRT__CONNECTION_GREETING, /* waiting for the server's first message */
     RPCRT__CONNECTION_UP,
     RPCRT__CONNECTION_DRAINING, /* finishing its calls; takes no new ones */
     RPCRT__CONNECTION_DEAD
-};
-
-/* A method that was announced to the server on this connection. A method
- * created at run time may be freed and its address reused, so the path is
- * compared too. */
-struct rpcrt__known_method {
-    const struct rpcrt_method *method;
-    uint64_t path; /* a hash of the method's path */
 };
 
 /* A cancellation that has yet to be sent. */
@@ -47,70 +35,47 @@ struct rpcrt__cancel {
 };
 
 struct rpcrt__connection {
-    struct rpcrt__channel_end end; /* must be first: a direct transport casts
-                                      `arg` to it */
+    struct rpcrt__channel_end
+        end;                 /* must be first: a transport casts `arg` to it */
     struct rpcrt__list node; /* in channel->connections or endpoint->dead */
     struct rpcrt_channel *channel;
     struct rpcrt__endpoint *endpoint;
+    const struct rpcrt__client_protocol *protocol;
     const struct rpcrt__client_transport *transport;
     void *link; /* the transport's link */
     enum rpcrt__connection_state state;
-    pthread_cond_t settled;    /* signalled when the wait for HELLO, or polling,
-                                  ends */
+    pthread_cond_t settled;    /* signalled when GREETING, or polling, ends */
     struct rpcrt__error error; /* why it is dead or draining */
     bool blamed; /* its loss has been counted against the endpoint */
-    uint64_t session;
-    uint64_t instance; /* identifies the server process; from its HELLO */
-    uint64_t stamp;    /* the server's latest: see server/calls/idempotency.h */
-    bool has_stamps;
+    /* The protocol sets these five. */
+    bool lacks_watch;          /* it can't run a health check (health.h) */
+    uint64_t instance;         /* identifies the server process */
+    size_t metadata_size_max;  /* the most metadata that a call can carry */
     uint32_t message_size_max; /* the largest request that the server accepts */
     uint32_t stream_window; /* initial send window of each stream, in bytes */
-    uint32_t transport_size_max; /* the largest transport message that the
-                                    server accepts */
-    struct rpcrt__client_credits credits;
-    struct rpcrt__reorder replies;
 
-    uint64_t sent_ns;  /* when the last message was sent; only kept if the RTT
-                            is high */
-    uint64_t batch_ns; /* since when an upload's frames have waited for a reply;
-                          0 if they don't */
-    unsigned probe_slot; /* slot of the message whose reply measures the RTT */
     struct rpcrt__idmap calls; /* written calls that haven't ended, by id */
     size_t n_calls;            /* attached calls, in state SENDING or SENT */
-    size_t n_reply_streams;    /* attached calls in which the server streams */
-    size_t n_bidi_streams; /* attached calls that stream in both directions */
-    unsigned n_large;      /* extra transport messages that recent large replies
-                         needed */
     uint64_t next_call;
     struct rpcrt__list sending;
-    struct rpcrt__backlog backlog;
-    struct rpcrt__allowance allowance;
-    struct rpcrt__cancel *cancels; /* has capacity for every
-                          attached call */
+    /* Calls in state SENDING that can't be written now: their deadline has passed, or
+     * the server has no room for their request. */
+    struct rpcrt__list set_aside;
+    struct rpcrt__cancel *cancels; /* has capacity for every attached call */
     size_t n_cancels;
     size_t cancels_capacity;
     bool ping_due;
-    bool pong_due;
     bool useful;  /* the server has completed a call, or promised to */
     bool retired; /* the server sent a GOAWAY without an error */
     bool is_down; /* the link has reported that it sends nothing more */
     bool polled;  /* a caller is polling the link, so it can't be freed yet */
-    uint64_t gap_ns; /* since when a reply has been missing from the sequence; 0
-                        if none is */
+    bool pings_free; /* the server accepts any number of pings */
     uint64_t up_ns;  /* when it began to take calls */
     uint64_t received_ns;
-    uint64_t pinged_ns;    /* when the wait for a ping's reply
-                                          began; 0 if not waiting */
+    uint64_t
+        pinged_ns; /* when the wait for a ping's reply began; 0 if not waiting */
     uint64_t last_ping_ns; /* when the last ping was sent; 0 for never */
-    bool pings_free;       /* the server accepts any number of pings */
     uint64_t moved;        /* the link's byte count at the last check */
-    uint32_t sent[RPCRT_CONTEXTS_MAX]; /* size of the message last sent on each
-                                          slot (one request in flight) */
-    uint64_t bytes_in_flight;          /* total size of sent messages that have
-                                          no reply yet */
-    struct rpcrt__known_method *methods; /* announced methods, indexed by method
-                                            id */
-    size_t n_methods;
     struct rpcrt__health health;
 };
 
@@ -138,8 +103,8 @@ rpcrt__connection_new(struct rpcrt__endpoint *endpoint,
                       struct rpcrt__error *ret_error,
                       struct rpcrt__connection **ret_connection);
 
-/* Dial, and exchange HELLOs if the transport is native. Returns OK once the
- * connection is up. Blocks, so call it without the lock. */
+/* Dial, and greet the server. Returns OK once the connection is up. Blocks, so call
+ * it without the lock. */
 enum rpcrt_code rpcrt__connection_open(struct rpcrt__connection *connection,
                                        struct rpcrt__error *ret_error);
 
@@ -172,19 +137,21 @@ void rpcrt__connection_detach(struct rpcrt__connection *connection,
 
 /* Detach all calls. Written calls fail with UNAVAILABLE, and the rest wait for
  * another connection. `early` means that the connection never came into use:
- * calls written with the HELLO then wait too, unless their response has
+ * calls written with the greeting then wait too, unless their response has
  * begun. */
 void rpcrt__connection_detach_all(struct rpcrt__connection *connection,
                                   struct rpcrt__delivery *delivery, bool early);
 
-/* Send pending frames for as long as a slot is free, unless a high round-trip
- * time delays them for batching. On a direct transport, pass on everything that
- * is pending. */
-void rpcrt__connection_send(struct rpcrt__connection *connection);
+/* Send what is pending, as far as the protocol can now. */
+static inline void
+rpcrt__connection_send(struct rpcrt__connection *connection)
+{
+    connection->protocol->send(connection);
+}
 
 /* Mark a connection as dead, and close it. Written calls fail, and the rest
  * wait for another connection, as do calls that were sent with an unanswered
- * HELLO. Does nothing if the connection is already dead. */
+ * greeting. Does nothing if the connection is already dead. */
 void rpcrt__connection_kill(struct rpcrt__connection *connection,
                             const struct rpcrt__error *why,
                             struct rpcrt__delivery *delivery);
@@ -212,42 +179,95 @@ uint64_t rpcrt__connection_tick(struct rpcrt__connection *connection,
                                 uint64_t now_ns,
                                 struct rpcrt__delivery *delivery);
 
-/* -- shared by the connection*.c files ------------------------------------- */
+/* -- for the protocols: sending -------------------------------------------- */
 
-extern const struct rpcrt__client_link_events rpcrt__connection_events;
+/* Return the name that the server's certificate must have, or NULL for the address's
+ * host. Needs no lock. */
+static inline const char *
+rpcrt__connection_server_name(const struct rpcrt__connection *connection)
+{
+    return connection->channel->server_name != NULL
+               ? connection->channel->server_name
+               : connection->endpoint->server_name;
+}
 
-/* Send the HELLO, together with the calls that may be sent early. Returns false
- * if out of memory. */
-bool rpcrt__connection_send_hello(struct rpcrt__connection *connection);
-
-/* Apply a response, from a direct transport or a decoded frame, to its call or
- * to the connection. An error means that the connection must be killed. */
-enum rpcrt_code
-rpcrt__connection_on_response(struct rpcrt__connection *connection,
-                              const struct rpcrt__response *response,
-                              struct rpcrt__delivery *delivery,
-                              struct rpcrt__error *ret_error);
-
-/* Return the buffer size to allocate for the next outgoing message. */
-size_t rpcrt__connection_estimate(const struct rpcrt__connection *connection);
+static inline bool
+rpcrt__connection_may_send(const struct rpcrt__connection *connection)
+{
+    return connection->state == RPCRT__CONNECTION_UP ||
+           connection->state == RPCRT__CONNECTION_DRAINING;
+}
 
 /* Keep an unsent call from going out after its deadline, because the server would
  * get a millisecond to run it. The channel's timer, which is late, ends the call.
  * Returns true if it is set aside. `*now_ns` caches the clock, or is 0. */
-bool rpcrt__connection_set_aside_if_late(struct rpcrt__connection *connection,
-                                         struct rpcrt_call *call,
-                                         uint64_t *now_ns);
+static inline bool
+rpcrt__connection_set_aside_if_late(struct rpcrt__connection *connection,
+                                    struct rpcrt_call *call, uint64_t *now_ns)
+{
+    if (call->attempt.written || call->deadline_ns == RPCRT__NEVER) {
+        return false;
+    }
+    if (*now_ns == 0) {
+        *now_ns = rpcrt__now_ns();
+    }
+    if (call->deadline_ns > *now_ns) {
+        return false;
+    }
+    rpcrt__list_remove(&call->queue);
+    rpcrt__list_append(&connection->set_aside, &call->queue);
+    return true;
+}
 
-/* Write as many pending frames as fit into `body`, leaving space for the
- * message header. Returns the size used, including that header. `gaps` may be
- * NULL. */
-size_t rpcrt__connection_write(struct rpcrt__connection *connection,
-                               uint8_t *body, size_t size,
-                               struct rpcrt__gaps *gaps);
-bool rpcrt__connection_has_frames(const struct rpcrt__connection *connection);
-enum rpcrt_code rpcrt__connection_read(struct rpcrt__connection *connection,
-                                       const uint8_t *bytes, size_t size,
-                                       struct rpcrt__delivery *delivery,
-                                       struct rpcrt__error *ret_error);
+/* -- for the protocols: receiving ------------------------------------------ */
+
+/* Return the written call with this id, or NULL if it has ended. */
+static inline struct rpcrt_call *
+rpcrt__connection_find(const struct rpcrt__connection *connection, uint64_t id)
+{
+    struct rpcrt__idnode *node = rpcrt__idmap_find(&connection->calls, id);
+
+    return node == NULL ? NULL : RPCRT__ELEMENT(node, struct rpcrt_call, by_id);
+}
+
+/* These five apply what the server has sent. An error means that the connection must
+ * be killed. `number` is a GOAWAY's status code. */
+enum rpcrt_code rpcrt__connection_on_headers(
+    struct rpcrt__connection *connection, const struct rpcrt__headers *headers,
+    struct rpcrt__delivery *delivery, struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__connection_on_data(struct rpcrt__connection *connection,
+                                          const struct rpcrt__data *data,
+                                          struct rpcrt__delivery *delivery,
+                                          struct rpcrt__error *ret_error);
+enum rpcrt_code
+rpcrt__connection_on_goaway(struct rpcrt__connection *connection,
+                            unsigned number, const uint8_t *text, size_t size,
+                            struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__call_on_window(struct rpcrt_call *call, uint32_t bytes,
+                                      struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__call_on_status(struct rpcrt_call *call,
+                                      const struct rpcrt__status *status,
+                                      struct rpcrt__delivery *delivery,
+                                      struct rpcrt__error *ret_error);
+
+/* Release a stream's replay buffer, because the server has accepted the call
+ * and will no longer refuse it. */
+void rpcrt__call_accepted(struct rpcrt_call *call);
+
+/* Fail a call with a single reply that gets none, or a second one. That breaks no
+ * rule, because the method may stream in the server's .proto. The server's stream is
+ * cancelled, and no policy repeats the call. */
+void rpcrt__call_end_mismatched(struct rpcrt_call *call,
+                                struct rpcrt__delivery *delivery);
+
+/* Finish handling input from the server: kill the connection if `code` is an
+ * error, and deliver the ended calls. [locked; unlocks] */
+void rpcrt__connection_finish_receiving(struct rpcrt__connection *connection,
+                                        enum rpcrt_code code,
+                                        const struct rpcrt__error *error,
+                                        struct rpcrt__delivery *delivery);
+
+/* A link's on_down(); `arg` is the connection. Call it without the lock. */
+void rpcrt__connection_on_down(void *arg, const struct rpcrt__error *why);
 
 #endif

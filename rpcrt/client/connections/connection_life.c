@@ -10,9 +10,9 @@
 #include "client/balancing/resolve.h"
 #include "core/alloc.h"
 #include "core/lock.h"
-#include "core/random.h"
 #include "core/wait.h"
 #include "net/dial.h"
+#include "tls/peer.h"
 #include <string.h>
 
 /* The bytes in flight that add one millisecond to the ping timeout. A ping
@@ -113,13 +113,14 @@ rpcrt__connection_tick(struct rpcrt__connection *connection, uint64_t now_ns,
 {
     const struct rpcrt_channel_options *options = &connection->channel->options;
     uint64_t ping_ns = rpcrt__connection_ping_ns(connection, now_ns);
+    struct rpcrt__transit transit = connection->protocol->transit(connection);
     uint64_t gap_due_ns =
-        connection->gap_ns == 0
+        transit.gap_ns == 0
             ? RPCRT__NEVER
-            : connection->gap_ns + RPCRT_STALL_TIMEOUT_MS * RPCRT__MS;
-    uint64_t timeout_ns = (options->keepalive_timeout_ms +
-                           connection->bytes_in_flight / RELAYED_BYTES_MS) *
-                          RPCRT__MS;
+            : transit.gap_ns + RPCRT_STALL_TIMEOUT_MS * RPCRT__MS;
+    uint64_t timeout_ns =
+        (options->keepalive_timeout_ms + transit.n_bytes / RELAYED_BYTES_MS) *
+        RPCRT__MS;
     struct rpcrt__error error;
 
     if (rpcrt__connection_may_pause(connection)) {
@@ -158,7 +159,7 @@ rpcrt__connection_tick(struct rpcrt__connection *connection, uint64_t now_ns,
 }
 
 /* Record the server's ping policy: unlimited if `free`, otherwise double the
- * interval. A direct transport calls this while it delivers responses.
+ * interval. A transport calls this while it delivers responses.
  * [locked] */
 static void
 on_pings(struct rpcrt__channel_end *end, bool free)
@@ -199,40 +200,22 @@ new_link(struct rpcrt__connection *connection, struct rpcrt__error *ret_error)
 {
     const struct rpcrt_channel *channel = connection->channel;
     const char *address = connection->endpoint->address;
-    struct rpcrt__client_link_options options = {
-        .address = address,
-        .server_name = channel->server_name != NULL
-                           ? channel->server_name
-                           : connection->endpoint->server_name,
-        .authority = channel->authority,
-        .pass_cookies = channel->options.pass_cookies,
-        .replace_zeros = channel->options.replace_zeros,
-        .dial = connection->end.dial_options,
-        .slots = channel->options.contexts,
-        .message_size_max = RPCRT_TRANSPORT_MESSAGE_LARGE,
-        .metadata_size_max = (uint32_t)channel->options.metadata_size_max,
-        .reply_size_max = (uint32_t)channel->options.message_size_max,
-        .stream_window = channel->options.stream_window,
-        .json_hooks = channel->json_hooks,
-        .arena_size_max = channel->options.arena_size_max};
-
     enum rpcrt_code code =
         rpcrt__transport_find(address, ret_error, &connection->transport);
 
     if (code != RPCRT_OK) {
         return code;
     }
-    if (options.dial.connect != NULL && !rpcrt__address_has_host(address)) {
+    if (connection->end.dial_options.connect != NULL &&
+        !rpcrt__address_has_host(address)) {
         return rpcrt__error_set(
             ret_error, RPCRT_UNAVAILABLE,
             "connect %s: connect_socket needs an address with "
             "a host and a port, such as tcp://NAME:1",
             address);
     }
-    connection->pings_free = connection->transport->call == NULL;
-    return connection->transport->open(
-        &options, rpcrt__channel_identity(channel, address),
-        &rpcrt__connection_events, connection, ret_error, &connection->link);
+    return connection->protocol->init(
+        connection, rpcrt__channel_identity(channel, address), ret_error);
 }
 
 /* Return the dial options for an endpoint. If the channel has resolved a name itself,
@@ -257,7 +240,10 @@ rpcrt__connection_new(struct rpcrt__endpoint *endpoint,
                       struct rpcrt__connection **ret_connection)
 {
     struct rpcrt_channel *channel = endpoint->channel;
-    struct rpcrt__connection *connection = rpcrt__calloc(1, sizeof *connection);
+    const struct rpcrt__client_protocol *protocol =
+        rpcrt__client_protocol_of(endpoint->address);
+    struct rpcrt__connection *connection =
+        rpcrt__calloc(1, protocol->connection_size);
     enum rpcrt_code code;
 
     if (connection == NULL || !rpcrt__cond_init(&connection->settled)) {
@@ -274,25 +260,13 @@ rpcrt__connection_new(struct rpcrt__endpoint *endpoint,
         .connect_timeout_ms = channel->options.connect_timeout_ms};
     connection->channel = channel;
     connection->endpoint = endpoint;
+    connection->protocol = protocol;
     rpcrt__supplied_wrap(connection);
     rpcrt__list_init(&connection->node);
     rpcrt__list_init(&connection->sending);
-    rpcrt__list_init(&connection->backlog.calls);
-    connection->backlog.calls_max = SIZE_MAX;
-    rpcrt__list_init(&connection->allowance.waiting);
-    connection->allowance.limit = UINT64_MAX;
+    rpcrt__list_init(&connection->set_aside);
     rpcrt__idmap_init(&connection->calls);
-    rpcrt__client_credits_init(&connection->credits, channel->options.contexts);
-    rpcrt__reorder_init(&connection->replies, channel->options.contexts);
-    connection->session = rpcrt__random() | 1u; /* session 0 is reserved */
-    connection->methods = rpcrt__calloc(RPCRT_METHODS_PER_SESSION_MAX,
-                                        sizeof connection->methods[0]);
-    if (connection->methods == NULL) {
-        code = rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                "connect %s: no memory", endpoint->address);
-    } else {
-        code = new_link(connection, ret_error);
-    }
+    code = new_link(connection, ret_error);
     if (code != RPCRT_OK) {
         rpcrt__connection_free(connection);
         return code;
@@ -304,18 +278,13 @@ rpcrt__connection_new(struct rpcrt__endpoint *endpoint,
 void
 rpcrt__connection_free(struct rpcrt__connection *connection)
 {
-    struct rpcrt__arrival arrival;
-
     if (connection->link != NULL) {
         connection->transport->free(connection->link);
     }
-    while (rpcrt__reorder_drop(&connection->replies, &arrival)) {
-        rpcrt__msg_free(arrival.msg);
-    }
+    connection->protocol->fini(connection);
     rpcrt_call_free(connection->health.watch);
     rpcrt__idmap_fini(&connection->calls);
     rpcrt__free(connection->cancels);
-    rpcrt__free(connection->methods);
     (void)pthread_cond_destroy(&connection->settled);
     rpcrt__free(connection);
 }
@@ -339,8 +308,8 @@ static void
 fail_written(struct rpcrt__connection *connection, struct rpcrt_call *call,
              struct rpcrt__delivery *delivery)
 {
-    /* Until an HTTP link is down, its thread may still send a queued call. */
-    bool unsent = call->queued && connection->is_down;
+    /* Until the link is down, its thread may still send a call that it holds. */
+    bool unsent = call->attempt.is_held && connection->is_down;
     bool whole = call->attempt.out_sent == call->out_size && !unsent;
 
     call->attempt.refused = call->attempt.unsent = unsent;
@@ -378,37 +347,6 @@ rpcrt__connection_detach_all(struct rpcrt__connection *connection,
 
 /* -- opening --------------------------------------------------------------- */
 
-static void
-wait_for_hello(struct rpcrt__connection *connection)
-{
-    struct rpcrt_channel *channel = connection->channel;
-    const struct rpcrt__endpoint *endpoint = connection->endpoint;
-    bool in_time = true;
-
-    while (in_time && connection->state == RPCRT__CONNECTION_HELLO &&
-           !channel->closing && !endpoint->removed) {
-        in_time =
-            rpcrt__cond_wait(&connection->settled, &channel->lock,
-                             rpcrt__connection_dial_deadline_ns(connection));
-    }
-}
-
-/* Set up a connection of a direct transport, which has no HELLO, with fixed
- * limits. Its server doesn't identify its instance either, so a random id keeps
- * calls that must run only once from being retried on a later connection, whose
- * server may be too old to know RPCRT_REPLAY_ONLY. [locked] */
-static void
-skip_hello(struct rpcrt__connection *connection)
-{
-    connection->message_size_max = UINT32_MAX / 2;
-    connection->stream_window = RPCRT__CALL_WINDOW;
-    connection->instance = rpcrt__random();
-    if (connection->error.code == RPCRT_OK) {
-        /* no GOAWAY has arrived yet */
-        connection->state = RPCRT__CONNECTION_UP;
-    }
-}
-
 enum rpcrt_code
 rpcrt__connection_open(struct rpcrt__connection *connection,
                        struct rpcrt__error *ret_error)
@@ -434,16 +372,9 @@ rpcrt__connection_open(struct rpcrt__connection *connection,
     /* The handshake may have used the revocation lists from before a reload. */
     rpcrt__connection_check_revoked(connection);
     if (connection->state == RPCRT__CONNECTION_DIALING) {
-        connection->state = RPCRT__CONNECTION_HELLO;
+        connection->state = RPCRT__CONNECTION_GREETING;
         connection->received_ns = rpcrt__now_ns();
-        if (connection->transport->call != NULL) {
-            skip_hello(connection);
-        } else {
-            connection->credits.rtt.probe_ns = connection->received_ns;
-            if (rpcrt__connection_send_hello(connection)) {
-                wait_for_hello(connection);
-            }
-        }
+        connection->protocol->greet(connection);
     }
     if (connection->state == RPCRT__CONNECTION_UP) {
         code = RPCRT_OK;
@@ -471,7 +402,7 @@ rpcrt__connection_kill(struct rpcrt__connection *connection,
                        struct rpcrt__delivery *delivery)
 {
     struct rpcrt_channel *channel = connection->channel;
-    bool greeted = connection->state != RPCRT__CONNECTION_HELLO;
+    bool greeted = connection->state != RPCRT__CONNECTION_GREETING;
 
     if (connection->state == RPCRT__CONNECTION_DEAD) {
         return;

@@ -1,7 +1,6 @@
 /*
- * Applies incoming frames, and a direct transport's responses, to their calls.
- * Messages are already in order when they get here. An error returned from this
- * file kills the connection.
+ * Applies what the server has sent to its calls. The protocol has already put it in
+ * order. An error returned from this file kills the connection.
  */
 #include "client/balancing/eject.h"
 #include "client/calls/stream.h"
@@ -16,57 +15,12 @@
 /* The largest reply that is unpacked straight from the transport's message. */
 #define SMALL_SIZE 1024u
 
-static struct rpcrt_call *
-find_call(const struct rpcrt__connection *connection, uint64_t id)
-{
-    struct rpcrt__idnode *node = rpcrt__idmap_find(&connection->calls, id);
-
-    return node == NULL ? NULL : RPCRT__ELEMENT(node, struct rpcrt_call, by_id);
-}
-
-/* Release a stream's replay buffer, because the server has accepted the call
- * and will no longer refuse it. */
-static void
-accepted(struct rpcrt_call *call)
+void
+rpcrt__call_accepted(struct rpcrt_call *call)
 {
     if (call->streaming && call->stream->out.retain_sent) {
         rpcrt__replay_release(call);
     }
-}
-
-static enum rpcrt_code
-on_hello(struct rpcrt__connection *connection, const struct rpcrt__frame *frame,
-         struct rpcrt__error *ret_error)
-{
-    struct rpcrt__hello hello;
-
-    if (connection->state != RPCRT__CONNECTION_HELLO) {
-        return rpcrt__error_set(ret_error, RPCRT_INTERNAL,
-                                "protocol: second HELLO");
-    }
-    rpcrt__get_hello(frame, &hello);
-    if (hello.contexts < 2 || hello.contexts > connection->credits.contexts) {
-        return rpcrt__error_set(ret_error, RPCRT_INTERNAL,
-                                "protocol: the server takes %" PRIu32
-                                " contexts of %u",
-                                hello.contexts, connection->credits.contexts);
-    }
-    rpcrt__client_credits_reset(&connection->credits, hello.contexts);
-    connection->message_size_max = hello.message_size_max;
-    connection->instance = hello.instance;
-    connection->has_stamps = (hello.features & RPCRT__HAS_STAMPS) != 0;
-    if ((hello.features & RPCRT__HAS_ASKS) != 0) {
-        connection->allowance.limit = 0;
-    }
-    connection->backlog.calls_max =
-        hello.calls_max != 0 ? hello.calls_max : SIZE_MAX;
-    connection->stream_window = hello.stream_window < RPCRT__WINDOW_MAX
-                                    ? hello.stream_window
-                                    : RPCRT__WINDOW_MAX;
-    connection->transport_size_max = hello.transport_size_max;
-    connection->state = RPCRT__CONNECTION_UP;
-    pthread_cond_signal(&connection->settled);
-    return RPCRT_OK;
 }
 
 /* Copy a peer's error message, truncating it if necessary. Control characters
@@ -95,11 +49,12 @@ copy_text(struct rpcrt__error *error, const uint8_t *text, size_t size)
     }
 }
 
-static enum rpcrt_code
-on_goaway(struct rpcrt__connection *connection, unsigned number,
-          const uint8_t *text, size_t size, struct rpcrt__error *ret_error)
+enum rpcrt_code
+rpcrt__connection_on_goaway(struct rpcrt__connection *connection,
+                            unsigned number, const uint8_t *text, size_t size,
+                            struct rpcrt__error *ret_error)
 {
-    bool hello = connection->state == RPCRT__CONNECTION_HELLO;
+    bool is_early = connection->state == RPCRT__CONNECTION_GREETING;
     enum rpcrt_code code = number > RPCRT_UNAUTHENTICATED || number == 0
                                ? RPCRT_UNKNOWN
                                : (enum rpcrt_code)number;
@@ -108,7 +63,7 @@ on_goaway(struct rpcrt__connection *connection, unsigned number,
     copy_text(&connection->error, text, size);
     /* UNAVAILABLE on an open connection is a graceful shutdown, which lets
      * running calls finish. Any other GOAWAY kills the connection. */
-    if (hello || code != RPCRT_UNAVAILABLE) {
+    if (is_early || code != RPCRT_UNAVAILABLE) {
         *ret_error = connection->error;
         return code;
     }
@@ -119,32 +74,22 @@ on_goaway(struct rpcrt__connection *connection, unsigned number,
 }
 
 /* End a call that the server has completed. `size` is the size of its single
- * reply, or 0. It updates `n_large`, so that the server gets enough credits in
- * advance for another reply of that size. */
+ * reply, or 0. */
 static void
 end(struct rpcrt__connection *connection, struct rpcrt_call *call,
     enum rpcrt_code code, enum rpcrt_origin origin, size_t size,
     struct rpcrt__delivery *delivery)
 {
-    size_t n = size / RPCRT_TRANSPORT_MESSAGE_LARGE;
-
-    if (n < connection->n_large) {
-        n = connection->n_large - 1;
-    }
-    connection->n_large =
-        n < connection->credits.keep ? (unsigned)n : connection->credits.keep;
+    connection->protocol->on_completed(connection, size);
     if (!call->is_watch && !call->attempt.unsent) {
         connection->useful = true;
     }
     rpcrt__call_end(call, code, origin, delivery);
 }
 
-/* Fail a call with a single reply that gets none, or a second one. That breaks no
- * rule, because the method may stream in the server's .proto. The server's stream is
- * cancelled, and no policy repeats the call. */
-static void
-end_mismatched(struct rpcrt__connection *connection, struct rpcrt_call *call,
-               struct rpcrt__delivery *delivery)
+void
+rpcrt__call_end_mismatched(struct rpcrt_call *call,
+                           struct rpcrt__delivery *delivery)
 {
     (void)rpcrt__error_set(
         &call->result, RPCRT_UNIMPLEMENTED,
@@ -153,7 +98,7 @@ end_mismatched(struct rpcrt__connection *connection, struct rpcrt_call *call,
         call->attempt.reply_open ? "sent more than one reply"
                                  : "ended with OK, and without a reply");
     call->attempt.mismatched = true;
-    end(connection, call, RPCRT_UNIMPLEMENTED, RPCRT_ORIGIN_RUNTIME, 0,
+    end(call->connection, call, RPCRT_UNIMPLEMENTED, RPCRT_ORIGIN_RUNTIME, 0,
         delivery);
 }
 
@@ -194,7 +139,7 @@ open_reply(struct rpcrt_call *call, const struct rpcrt__data *data,
                          call->method->path, why.text);
         return false;
     }
-    accepted(call);
+    rpcrt__call_accepted(call);
     call->attempt.reply_open = true;
     call->reply_size = size;
     call->reply_received = 0;
@@ -213,7 +158,7 @@ on_stream_data(struct rpcrt__connection *connection, struct rpcrt_call *call,
     if (code == RPCRT_INVALID_ARGUMENT) {
         return code;
     }
-    accepted(call);
+    rpcrt__call_accepted(call);
     if (call->is_watch) {
         rpcrt__health_read(connection);
     } else if (!call->attempt.reply_open) {
@@ -259,7 +204,7 @@ on_reply_data(struct rpcrt__connection *connection, struct rpcrt_call *call,
     if (data->starts
             ? is_whole(call)
             : !call->attempt.reply_open && data->ends && data->size == 0) {
-        end_mismatched(connection, call, delivery);
+        rpcrt__call_end_mismatched(call, delivery);
         return RPCRT_OK;
     }
     if (data->starts) {
@@ -289,22 +234,18 @@ on_reply_data(struct rpcrt__connection *connection, struct rpcrt_call *call,
             delivery);
     } else if (!call->attempt.has_message && is_whole(call)) {
         call->attempt.has_message = true;
-        /* The server may stream, and would then wait for a WINDOW forever. */
-        call->attempt.window_due = connection->transport->call == NULL &&
-                                   rpcrt__window_missing(call) > 0;
-        if (call->attempt.window_due && call->state == RPCRT__CALL_SENT) {
-            call->state = RPCRT__CALL_SENDING;
-            rpcrt__list_append(&connection->sending, &call->queue);
-        }
+        connection->protocol->on_whole_reply(connection, call);
     }
     return RPCRT_OK;
 }
 
-static enum rpcrt_code
-on_data(struct rpcrt__connection *connection, const struct rpcrt__data *data,
-        struct rpcrt__delivery *delivery, struct rpcrt__error *ret_error)
+enum rpcrt_code
+rpcrt__connection_on_data(struct rpcrt__connection *connection,
+                          const struct rpcrt__data *data,
+                          struct rpcrt__delivery *delivery,
+                          struct rpcrt__error *ret_error)
 {
-    struct rpcrt_call *call = find_call(connection, data->call);
+    struct rpcrt_call *call = rpcrt__connection_find(connection, data->call);
 
     if (call == NULL) {
         return RPCRT_OK; /* the call has already ended */
@@ -314,25 +255,16 @@ on_data(struct rpcrt__connection *connection, const struct rpcrt__data *data,
                : on_reply_data(connection, call, data, delivery, ret_error);
 }
 
-static enum rpcrt_code
-on_window(struct rpcrt__connection *connection, uint64_t id, uint32_t bytes,
-          struct rpcrt__error *ret_error)
+enum rpcrt_code
+rpcrt__call_on_window(struct rpcrt_call *call, uint32_t bytes,
+                      struct rpcrt__error *ret_error)
 {
-    struct rpcrt_call *call = find_call(connection, id);
     enum rpcrt_code code;
 
-    if (call == NULL) {
-        return RPCRT_OK;
-    }
     if (!rpcrt__sends_stream(call)) {
         return rpcrt__error_set(ret_error, RPCRT_INTERNAL,
                                 "protocol: WINDOW of a call that sends one "
                                 "message");
-    }
-    if (connection->transport->call ==
-        NULL) { /* Only a native window update proves that the server accepted
-                   the call. HTTP's link generates its own. */
-        accepted(call);
     }
     code = rpcrt__outflow_grant(&call->stream->out, bytes, ret_error);
     rpcrt__call_stream_schedule(call);
@@ -340,7 +272,7 @@ on_window(struct rpcrt__connection *connection, uint64_t id, uint32_t bytes,
 }
 
 /* Decode response headers or trailers. If there are more than a call can hold,
- * a direct transport passes only the count UINT16_MAX, and this returns
+ * a protocol may pass only the count UINT16_MAX, and this returns
  * RESOURCE_EXHAUSTED. */
 static enum rpcrt_code
 read_metadata(const struct rpcrt_call *call, struct rpcrt__metadata *metadata,
@@ -359,12 +291,13 @@ read_metadata(const struct rpcrt_call *call, struct rpcrt__metadata *metadata,
                                         size_max, ret_error);
 }
 
-static enum rpcrt_code
-on_headers(struct rpcrt__connection *connection,
-           const struct rpcrt__headers *headers,
-           struct rpcrt__delivery *delivery, struct rpcrt__error *ret_error)
+enum rpcrt_code
+rpcrt__connection_on_headers(struct rpcrt__connection *connection,
+                             const struct rpcrt__headers *headers,
+                             struct rpcrt__delivery *delivery,
+                             struct rpcrt__error *ret_error)
 {
-    struct rpcrt_call *call = find_call(connection, headers->call);
+    struct rpcrt_call *call = rpcrt__connection_find(connection, headers->call);
     enum rpcrt_code code;
 
     if (call == NULL) {
@@ -382,7 +315,7 @@ on_headers(struct rpcrt__connection *connection,
     if (code == RPCRT_INVALID_ARGUMENT) {
         return code;
     }
-    accepted(call);
+    rpcrt__call_accepted(call);
     call->attempt.headers_received = true;
     if (code != RPCRT_OK) {
         rpcrt__call_fail(call, code, RPCRT_ORIGIN_LOCAL, delivery, "%s: %s",
@@ -418,36 +351,16 @@ take_details(struct rpcrt_call *call, const struct rpcrt__status *status)
     call->details_size = status->details_size;
 }
 
-/* Return true if a status shows that a call with a single reply has met a stream. A
- * direct transport counts the replies itself, and marks its verdict as LOCAL. */
-static bool
-shows_mismatch(const struct rpcrt_call *call,
-               const struct rpcrt__status *status)
+enum rpcrt_code
+rpcrt__call_on_status(struct rpcrt_call *call,
+                      const struct rpcrt__status *status,
+                      struct rpcrt__delivery *delivery,
+                      struct rpcrt__error *ret_error)
 {
-    if (call->connection->transport->call != NULL) {
-        return status->origin == RPCRT_ORIGIN_LOCAL;
-    }
-    return status->code == RPCRT_OK && !rpcrt__receives_stream(call) &&
-           !call->attempt.reply_open;
-}
-
-static enum rpcrt_code
-on_status(struct rpcrt__connection *connection,
-          const struct rpcrt__status *status, struct rpcrt__delivery *delivery,
-          struct rpcrt__error *ret_error)
-{
-    struct rpcrt_call *call = find_call(connection, status->call);
     enum rpcrt_code code;
     enum rpcrt_code taken;
     enum rpcrt_origin origin;
 
-    if (call == NULL) {
-        return RPCRT_OK;
-    }
-    if (shows_mismatch(call, status)) {
-        end_mismatched(connection, call, delivery);
-        return RPCRT_OK;
-    }
     code = status->code > RPCRT_UNAUTHENTICATED ? RPCRT_UNKNOWN
                                                 : (enum rpcrt_code)status->code;
     origin = status->origin == RPCRT_ORIGIN_HANDLER ? RPCRT_ORIGIN_HANDLER
@@ -475,137 +388,9 @@ on_status(struct rpcrt__connection *connection,
     call->attempt.unsent = status->unsent;
     call->attempt.maybe_refused = status->maybe_refused;
     call->attempt.retry_after_ms = status->retry_after_ms;
-    end(connection, call, code, origin,
+    end(call->connection, call, code, origin,
         code == RPCRT_OK && !rpcrt__receives_stream(call) ? call->reply_size
                                                           : 0,
         delivery);
     return RPCRT_OK;
-}
-
-static void
-on_progress(struct rpcrt__connection *connection,
-            const struct rpcrt__response *response)
-{
-    struct rpcrt_call *call = find_call(connection, response->call);
-
-    if (call == NULL) {
-        return;
-    }
-    call->queued = response->progress == RPCRT__PROGRESS_QUEUED;
-    if (call->queued) {
-        rpcrt__health_on_queued(connection);
-    }
-    if (response->progress == RPCRT__PROGRESS_ACCEPTED) {
-        accepted(call);
-    }
-    if (response->progress == RPCRT__PROGRESS_BARE_HEADERS && call->streaming) {
-        call->attempt.bare_headers = true;
-        rpcrt__call_stream_wake(call);
-    }
-    if (response->progress == RPCRT__PROGRESS_KEPT && !call->is_watch) {
-        connection->useful = true;
-    }
-}
-
-enum rpcrt_code
-rpcrt__connection_on_response(struct rpcrt__connection *connection,
-                              const struct rpcrt__response *response,
-                              struct rpcrt__delivery *delivery,
-                              struct rpcrt__error *ret_error)
-{
-    if (response->data != NULL) {
-        return on_data(connection, response->data, delivery, ret_error);
-    }
-    if (response->headers != NULL) {
-        return on_headers(connection, response->headers, delivery, ret_error);
-    }
-    if (response->status != NULL) {
-        return on_status(connection, response->status, delivery, ret_error);
-    }
-    if (response->goaway != NULL) {
-        connection->retired = response->orderly != 0;
-        return on_goaway(connection, RPCRT_UNAVAILABLE,
-                         (const uint8_t *)response->goaway,
-                         strlen(response->goaway), ret_error);
-    }
-    if (response->progress != RPCRT__PROGRESS_NONE) {
-        on_progress(connection, response);
-    }
-    return response->window == 0 ? RPCRT_OK
-                                 : on_window(connection, response->call,
-                                             response->window, ret_error);
-}
-
-/* Handle any frame other than DATA, which has its own fast path. */
-static enum rpcrt_code
-on_frame(struct rpcrt__connection *connection, const struct rpcrt__frame *frame,
-         struct rpcrt__delivery *delivery, struct rpcrt__error *ret_error)
-{
-    struct rpcrt__response response = {.call = frame->call};
-    struct rpcrt__headers headers;
-    struct rpcrt__status status;
-
-    switch (frame->type) {
-    case RPCRT__FRAME_HELLO:
-        return on_hello(connection, frame, ret_error);
-    case RPCRT__FRAME_GOAWAY:
-        connection->retired = frame->aux == RPCRT_UNAVAILABLE;
-        return on_goaway(connection, frame->aux, frame->payload, frame->size,
-                         ret_error);
-    case RPCRT__FRAME_STATUS:
-        rpcrt__get_status(frame, &status);
-        response.status = &status;
-        break;
-    case RPCRT__FRAME_WINDOW:
-        response.window = rpcrt__get_u32(frame->payload);
-        break;
-    case RPCRT__FRAME_HEADERS:
-        rpcrt__get_headers(frame, &headers);
-        response.headers = &headers;
-        break;
-    case RPCRT__FRAME_STAMP:
-        connection->stamp = rpcrt__get_u64(frame->payload);
-        return RPCRT_OK;
-    case RPCRT__FRAME_GRANT:
-        rpcrt__allowance_on_grant(connection, frame);
-        return RPCRT_OK;
-    case RPCRT__FRAME_ALLOW:
-        connection->allowance.limit = rpcrt__get_u64(frame->payload);
-        return RPCRT_OK;
-    case RPCRT__FRAME_PING:
-        connection->pong_due = true;
-        return RPCRT_OK;
-    default: /* a PONG has already counted as a sign of life */
-        return RPCRT_OK;
-    }
-    return rpcrt__connection_on_response(connection, &response, delivery,
-                                         ret_error);
-}
-
-enum rpcrt_code
-rpcrt__connection_read(struct rpcrt__connection *connection,
-                       const uint8_t *bytes, size_t size,
-                       struct rpcrt__delivery *delivery,
-                       struct rpcrt__error *ret_error)
-{
-    size_t at = RPCRT__HEADER_SIZE;
-    struct rpcrt__frame frame;
-    struct rpcrt__data data;
-    enum rpcrt_code code = RPCRT_OK;
-
-    while (code == RPCRT_OK && rpcrt__next_frame(bytes, size, &at, &frame)) {
-        if (connection->state == RPCRT__CONNECTION_HELLO &&
-            frame.type != RPCRT__FRAME_HELLO &&
-            frame.type != RPCRT__FRAME_GOAWAY) {
-            code = rpcrt__error_set(ret_error, RPCRT_INTERNAL,
-                                    "protocol: the server did not begin with "
-                                    "HELLO");
-        } else if (frame.type == RPCRT__FRAME_DATA) {
-            rpcrt__get_data(&frame, &data);
-            code = on_data(connection, &data, delivery, ret_error);
-        } else {
-            code = on_frame(connection, &frame, delivery, ret_error);
-        }
-    }
-    return code;
 }

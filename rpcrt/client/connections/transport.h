@@ -1,13 +1,12 @@
 /*
- * Chooses the transport for a channel's address; client/link.h defines the
- * interface. There are two: the native transport (nng), and HTTP, whose library
- * is loaded when an address needs it.
+ * Chooses the protocol and the transport for an address. client/protocol.h and
+ * client/link.h define their interfaces, and rpcrt/protocols.c has these functions.
  */
 #ifndef RPCRT_CLIENT_CONNECTIONS_TRANSPORT_H
 #define RPCRT_CLIENT_CONNECTIONS_TRANSPORT_H
 
 #include "client/link.h"
-#include "native/nng/link.h"
+#include "client/protocol.h"
 
 #define RPCRT__TRANSPORTS 2u
 
@@ -16,6 +15,9 @@
 enum rpcrt_code rpcrt__transports_secure(
     const char *address, struct rpcrt__error *ret_error,
     const struct rpcrt__client_transport *ret_list[RPCRT__TRANSPORTS]);
+
+const struct rpcrt__client_protocol *
+rpcrt__client_protocol_of(const char *address);
 
 /* Find the transport for an address by its scheme. Returns INVALID_ARGUMENT if
  * that transport's library isn't installed, or RESOURCE_EXHAUSTED. */

@@ -16,7 +16,6 @@
 #include "core/lock.h"
 #include "core/random.h"
 #include "core/seed.h"
-#include "native/wire/native.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <rpcrt/retry.h>
@@ -28,11 +27,12 @@
 
 /* -- per-attempt metadata -------------------------------------------------- */
 
+/* Return true if the call's connection doesn't tell which process serves it. */
 static bool
-is_over_http(const struct rpcrt_call *call)
+lacks_instance(const struct rpcrt_call *call)
 {
     return call->connection != NULL &&
-           call->connection->transport->call != NULL;
+           !call->connection->protocol->names_instance;
 }
 
 /* Return true if another metadata entry of `size` encoded bytes fits both
@@ -41,10 +41,9 @@ static bool
 entry_fits(const struct rpcrt_call *call, size_t size)
 {
     const struct rpcrt__attempts *attempts = &call->attempts;
-    size_t size_max =
-        call->connection != NULL && call->connection->transport->call == NULL
-            ? RPCRT_METADATA_BYTES_MAX
-            : call->channel->options.metadata_size_max;
+    size_t size_max = call->connection != NULL
+                          ? call->connection->metadata_size_max
+                          : call->channel->options.metadata_size_max;
 
     return attempts->extra_size + size <= sizeof attempts->extra &&
            call->out_metadata_size + attempts->extra_size + size <= size_max &&
@@ -134,7 +133,7 @@ rpcrt__extra_renew(struct rpcrt_call *call)
 
     attempts->extra_size = attempts->key_size;
     attempts->n_extra = attempts->key_size > 0;
-    if (attempts->bound && is_over_http(call)) {
+    if (attempts->bound && lacks_instance(call)) {
         /* is_harmless() has checked that this fits. */
         (void)add(call, RPCRT_REPLAY_ONLY, "1");
     }
@@ -154,10 +153,10 @@ rpcrt__extra_renew(struct rpcrt_call *call)
 }
 
 uint8_t
-rpcrt__attempts_stamp(struct rpcrt_call *call)
+rpcrt__attempts_stamp(struct rpcrt_call *call, uint64_t latest)
 {
     if (!call->attempts.may_have_run) {
-        call->attempts.stamp = call->connection->stamp;
+        call->attempts.stamp = latest;
         return RPCRT__STAMPED;
     }
     /* An age that the program has set is that of an earlier call, which the stamp
@@ -191,7 +190,7 @@ is_harmless(const struct rpcrt_call *call, enum rpcrt_origin origin)
         size += 4 + strlen(RPCRT_FIRST_ATTEMPT) + AGE_DIGITS;
         n++;
     }
-    if (is_over_http(call)) {
+    if (lacks_instance(call)) {
         size += RPCRT__REPLAY_ONLY_SIZE;
         n++;
     }
@@ -391,7 +390,7 @@ rpcrt__attempts_forget(struct rpcrt_call *call, enum rpcrt_code code,
         if (rpcrt__method_needs_key(call->method) && !attempts->bound &&
             call->connection != NULL) {
             attempts->bound = true;
-            attempts->bound_over_http = is_over_http(call);
+            attempts->bound_to_connection = lacks_instance(call);
             attempts->instance = call->connection->instance;
         }
     }
@@ -537,7 +536,7 @@ rpcrt__attempts_may_fit_later(const struct rpcrt_call *call, bool may_connect)
     const struct rpcrt_channel *channel = call->channel;
 
     RPCRT__HOLDS(&channel->lock);
-    if (call->attempts.bound_over_http) {
+    if (call->attempts.bound_to_connection) {
         return false;
     }
     for (size_t i = 0; i < channel->n_endpoints; i++) {

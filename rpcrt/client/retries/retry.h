@@ -75,9 +75,9 @@ struct rpcrt__attempts {
     uint64_t earliest_ns; /* a server wants no hedge before this */
     uint64_t key_ns;      /* when a `once` call began, by rpcrt__boot_ns() */
     uint64_t stamp;       /* the server's, from before any attempt could run */
-    bool bound_over_http; /* `instance` names one connection, if `bound` */
-    uint64_t instance;    /* the server instance to retry on, if `bound` */
-    enum rpcrt_code code; /* result of the last failed attempt */
+    bool bound_to_connection; /* `instance` names one connection, if `bound` */
+    uint64_t instance;        /* the server instance to retry on, if `bound` */
+    enum rpcrt_code code;     /* result of the last failed attempt */
     enum rpcrt_origin origin;
     struct rpcrt__list hedges; /* the hedged attempts, each a call of its own */
     struct rpcrt__list hedge;  /* in the `hedges` list of `primary` */
@@ -222,7 +222,7 @@ uint64_t rpcrt__attempts_pause_ns(struct rpcrt__attempts *attempts,
 uint32_t rpcrt__extra_renew(struct rpcrt_call *call);
 
 /* Set `attempts.stamp` for an attempt that is about to be sent to a server with
- * stamps. Returns the flags for its CALL frame. */
-uint8_t rpcrt__attempts_stamp(struct rpcrt_call *call);
+ * stamps, whose `latest` is given. Returns its enum rpcrt__stamp_flags. */
+uint8_t rpcrt__attempts_stamp(struct rpcrt_call *call, uint64_t latest);
 
 #endif

@@ -1,6 +1,6 @@
 #include "native/client/allowance.h"
 
-#include "client/calls/stream.h"
+#include "native/client/connection.h"
 
 uint8_t *
 rpcrt__allowance_ask(struct rpcrt__own_allowance *own, uint64_t call,
@@ -17,20 +17,19 @@ rpcrt__allowance_ask(struct rpcrt__own_allowance *own, uint64_t call,
 }
 
 void
-rpcrt__allowance_on_grant(struct rpcrt__connection *connection,
+rpcrt__allowance_on_grant(struct rpcrt__native_connection *connection,
                           const struct rpcrt__frame *frame)
 {
     uint64_t id = rpcrt__get_u64(frame->payload);
     const struct rpcrt__own_allowance own = {
         .left = rpcrt__get_u32(frame->payload + 8)};
-    struct rpcrt__idnode *node = rpcrt__idmap_find(&connection->calls, id);
-    struct rpcrt_call *call =
-        node != NULL ? RPCRT__ELEMENT(node, struct rpcrt_call, by_id) : NULL;
+    struct rpcrt_call *call = rpcrt__connection_find(&connection->base, id);
 
     if (id == 0) {
         /* A request that the grant doesn't cover asks again. */
         connection->allowance.singles = own;
-        rpcrt__list_move(&connection->allowance.waiting, &connection->sending);
+        rpcrt__list_move(&connection->base.set_aside,
+                         &connection->base.sending);
     } else if (call != NULL && call->streaming) {
         call->stream->allowance = own;
         rpcrt__call_stream_schedule(call);

@@ -4,33 +4,21 @@
  * begins only if the connection's allowance covers it, or else its own. If neither
  * does, the client sends an ASK, and the message waits for the GRANT.
  *
- * Each stream has its own allowance, and all single requests share one. Hold the
- * channel's lock.
+ * Each stream has its own allowance, and all single requests share one. Those
+ * wait in the connection's `set_aside`. Hold the channel's lock.
  */
 #ifndef RPCRT_NATIVE_CLIENT_ALLOWANCE_H
 #define RPCRT_NATIVE_CLIENT_ALLOWANCE_H
 
-#include "core/list.h"
+#include "client/calls/stream.h"
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-struct rpcrt__connection;
+struct rpcrt__native_connection;
 struct rpcrt__frame;
-
-struct rpcrt__own_allowance {
-    uint32_t left;
-    bool has_asked;
-};
 
 struct rpcrt__allowance {
     uint64_t begun; /* the total cost of all messages so far */
     uint64_t limit; /* for `begun`; UINT64_MAX with a server that has no ASK */
     struct rpcrt__own_allowance singles;
-    /* Single requests in state SENDING, and unsent calls whose deadline has passed.
-     * They are linked by call->queue. */
-    struct rpcrt__list waiting;
 };
 
 static inline bool
@@ -54,7 +42,7 @@ uint8_t *rpcrt__allowance_ask(struct rpcrt__own_allowance *own, uint64_t call,
                               uint64_t cost, uint8_t *at, const uint8_t *end);
 
 /* Handle a GRANT. */
-void rpcrt__allowance_on_grant(struct rpcrt__connection *connection,
+void rpcrt__allowance_on_grant(struct rpcrt__native_connection *connection,
                                const struct rpcrt__frame *frame);
 
 #endif

@@ -1,40 +1,43 @@
 #include "native/client/backlog.h"
 
-#include "client/connections/connection.h"
+#include "native/client/connection.h"
 
 /* The silence after which the server's last stamp counts as stale. It exceeds the
  * default keepalive interval, so most channels never wait for a stamp. */
 #define STAMP_AGE_MAX_NS (RPCRT_STALL_TIMEOUT_MS * RPCRT__MS)
 
 static bool
-has_room(const struct rpcrt__connection *connection)
+has_room(const struct rpcrt__native_connection *connection)
 {
     const struct rpcrt__backlog *backlog = &connection->backlog;
-    size_t n_open = connection->n_calls - backlog->n;
+    size_t n_open = connection->base.n_calls - backlog->n;
 
     /* Leave a place for the health check. */
-    return n_open + (connection->health.watch != NULL) < backlog->calls_max ||
+    return n_open + (connection->base.health.watch != NULL) <
+               backlog->calls_max ||
            n_open == backlog->n_streams;
 }
 
 /* Return true if the call needs no newer stamp. Otherwise ask for one. */
 static bool
-check_stamp(struct rpcrt__connection *connection, const struct rpcrt_call *call)
+check_stamp(struct rpcrt__native_connection *connection,
+            const struct rpcrt_call *call)
 {
     struct rpcrt__backlog *backlog = &connection->backlog;
 
     if (!connection->has_stamps || !rpcrt__method_needs_key(call->method) ||
         call->attempts.may_have_run ||
-        rpcrt__now_ns() - connection->received_ns <= STAMP_AGE_MAX_NS) {
+        rpcrt__now_ns() - connection->base.received_ns <= STAMP_AGE_MAX_NS) {
         return true;
     }
-    connection->ping_due = connection->ping_due || !backlog->awaits_stamp;
+    connection->base.ping_due =
+        connection->base.ping_due || !backlog->awaits_stamp;
     backlog->awaits_stamp = true;
     return false;
 }
 
 void
-rpcrt__backlog_release(struct rpcrt__connection *connection)
+rpcrt__backlog_release(struct rpcrt__native_connection *connection)
 {
     struct rpcrt__backlog *backlog = &connection->backlog;
 
@@ -43,19 +46,19 @@ rpcrt__backlog_release(struct rpcrt__connection *connection)
         if (!has_room(connection) || !check_stamp(connection, call)) {
             break;
         }
-        call->in_backlog = false;
+        call->attempt.is_held = false;
         backlog->n--;
         backlog->n_streams += rpcrt__is_stream(call);
         rpcrt__list_remove(&call->queue);
-        rpcrt__list_append(&connection->sending, &call->queue);
+        rpcrt__list_append(&connection->base.sending, &call->queue);
     }
 }
 
 void
-rpcrt__backlog_add(struct rpcrt__connection *connection,
+rpcrt__backlog_add(struct rpcrt__native_connection *connection,
                    struct rpcrt_call *call)
 {
-    call->in_backlog = true;
+    call->attempt.is_held = true;
     connection->backlog.n++;
     rpcrt__list_remove(&call->queue);
     rpcrt__list_append(&connection->backlog.calls, &call->queue);
@@ -65,8 +68,8 @@ rpcrt__backlog_add(struct rpcrt__connection *connection,
 void
 rpcrt__backlog_forget(struct rpcrt__backlog *backlog, struct rpcrt_call *call)
 {
-    if (call->in_backlog) {
-        call->in_backlog = false;
+    if (call->attempt.is_held) {
+        call->attempt.is_held = false;
         backlog->n--;
     } else {
         backlog->n_streams -= rpcrt__is_stream(call);

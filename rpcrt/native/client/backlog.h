@@ -17,7 +17,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct rpcrt__connection;
+struct rpcrt__native_connection;
 struct rpcrt_call;
 
 struct rpcrt__backlog {
@@ -30,11 +30,11 @@ struct rpcrt__backlog {
 
 /* Put an attached call into the backlog, behind any others. It moves on to the
  * connection's `sending` list as soon as it may be opened. */
-void rpcrt__backlog_add(struct rpcrt__connection *connection,
+void rpcrt__backlog_add(struct rpcrt__native_connection *connection,
                         struct rpcrt_call *call);
 
 /* Move the calls that may be opened now to the `sending` list. */
-void rpcrt__backlog_release(struct rpcrt__connection *connection);
+void rpcrt__backlog_release(struct rpcrt__native_connection *connection);
 
 /* Stop counting a call that leaves the connection. */
 void rpcrt__backlog_forget(struct rpcrt__backlog *backlog,

@@ -2,21 +2,22 @@
  * Writes calls as the frames of a native message. Control frames come first,
  * and then the calls take turns, one frame each.
  */
-#include "client/calls/stream.h"
+#include "native/client/connection.h"
+
 #include "core/hash.h"
 
 #include <string.h>
 
 bool
-rpcrt__connection_has_frames(const struct rpcrt__connection *connection)
+rpcrt__native_has_frames(const struct rpcrt__native_connection *connection)
 {
-    return connection->ping_due || connection->pong_due ||
-           connection->n_cancels > 0 ||
-           !rpcrt__list_empty(&connection->sending);
+    return connection->base.ping_due || connection->pong_due ||
+           connection->base.n_cancels > 0 ||
+           !rpcrt__list_empty(&connection->base.sending);
 }
 
 static uint8_t *
-put_control(struct rpcrt__connection *connection, uint8_t *at,
+put_control(struct rpcrt__native_connection *connection, uint8_t *at,
             const uint8_t *end)
 {
     size_t n = 0;
@@ -25,22 +26,23 @@ put_control(struct rpcrt__connection *connection, uint8_t *at,
         at = rpcrt__put_frame(at, RPCRT__FRAME_PONG, 0, 0, 0, 0);
         connection->pong_due = false;
     }
-    if (connection->ping_due) {
+    if (connection->base.ping_due) {
         at = rpcrt__put_frame(at, RPCRT__FRAME_PING, 0, 0, 0, 0);
-        connection->ping_due = false;
+        connection->base.ping_due = false;
     }
-    while (n < connection->n_cancels &&
+    while (n < connection->base.n_cancels &&
            (size_t)(end - at) >= RPCRT__FRAME_SIZE) {
-        const struct rpcrt__cancel *cancel = &connection->cancels[n++];
+        const struct rpcrt__cancel *cancel = &connection->base.cancels[n++];
 
         at = rpcrt__put_frame(at, RPCRT__FRAME_CANCEL, 0,
                               cancel->is_timeout ? RPCRT_DEADLINE_EXCEEDED : 0,
                               cancel->call, 0);
     }
     if (n > 0) {
-        connection->n_cancels -= n;
-        memmove(connection->cancels, connection->cancels + n,
-                connection->n_cancels * sizeof connection->cancels[0]);
+        connection->base.n_cancels -= n;
+        memmove(connection->base.cancels, connection->base.cancels + n,
+                connection->base.n_cancels *
+                    sizeof connection->base.cancels[0]);
     }
     return at;
 }
@@ -59,7 +61,8 @@ path_hash(const struct rpcrt_method *method)
  * taken, each new method takes over the last id. Not inlined, because most
  * calls repeat their previous method. */
 __attribute__((noinline)) static size_t
-find_method(const struct rpcrt__connection *connection, struct rpcrt_call *call)
+find_method(const struct rpcrt__native_connection *connection,
+            struct rpcrt_call *call)
 {
     size_t i = 0;
 
@@ -80,8 +83,8 @@ find_method(const struct rpcrt__connection *connection, struct rpcrt_call *call)
 /* Write a METHOD frame that binds `call->method_id` to the method's path.
  * Returns the frame's end. */
 static uint8_t *
-put_method(struct rpcrt__connection *connection, const struct rpcrt_call *call,
-           uint8_t *at)
+put_method(struct rpcrt__native_connection *connection,
+           const struct rpcrt_call *call, uint8_t *at)
 {
     const struct rpcrt_method *method = call->method;
     size_t path_size = strlen(method->path);
@@ -100,7 +103,7 @@ put_method(struct rpcrt__connection *connection, const struct rpcrt_call *call,
 /* Write the CALL frame that opens a call, after a METHOD frame if needed.
  * Returns their end, or NULL if they don't fit. */
 static uint8_t *
-put_open(struct rpcrt__connection *connection, struct rpcrt_call *call,
+put_open(struct rpcrt__native_connection *connection, struct rpcrt_call *call,
          uint8_t *at, const uint8_t *end, struct rpcrt__gaps *gaps,
          uint64_t *now_ns)
 {
@@ -115,7 +118,7 @@ put_open(struct rpcrt__connection *connection, struct rpcrt_call *call,
     uint32_t metadata_size = extra_size + call->out_metadata_size;
     uint8_t stamp_flags =
         connection->has_stamps && rpcrt__method_needs_key(call->method)
-            ? rpcrt__attempts_stamp(call)
+            ? rpcrt__attempts_stamp(call, connection->stamp)
             : 0;
     uint32_t head_size =
         RPCRT__CALL_SIZE + rpcrt__stamp_size(stamp_flags) + metadata_size;
@@ -138,7 +141,8 @@ put_open(struct rpcrt__connection *connection, struct rpcrt_call *call,
         call->method_session = connection->session;
     }
     open.timeout_ms = rpcrt__milliseconds_left(call->deadline_ns, now_ns);
-    rpcrt__idmap_add(&connection->calls, &call->by_id, ++connection->next_call);
+    rpcrt__idmap_add(&connection->base.calls, &call->by_id,
+                     ++connection->base.next_call);
     at = rpcrt__put_frame(
         at, RPCRT__FRAME_CALL, streams ? stamp_flags : stamp_flags | RPCRT__END,
         call->method_id, call->by_id.id, head_size + data_size);
@@ -154,7 +158,7 @@ put_open(struct rpcrt__connection *connection, struct rpcrt_call *call,
     if (streams) {
         call->stream->allowance =
             (struct rpcrt__own_allowance){.left = RPCRT__UNASKED_MAX};
-        call->stream->out.window = connection->stream_window;
+        call->stream->out.window = connection->base.stream_window;
         call->stream->out.high_rtt =
             rpcrt__rtt_is_high(&connection->credits.rtt);
     }
@@ -180,8 +184,38 @@ put_data(struct rpcrt_call *call, uint8_t *at, const uint8_t *end,
     return at + size;
 }
 
+/* Write a stream's next frame. Returns its end, or NULL if too little space is left. */
 static uint8_t *
-put_next(struct rpcrt__connection *connection, struct rpcrt_call *call,
+put_stream(struct rpcrt__native_connection *connection, struct rpcrt_call *call,
+           uint8_t *at, const uint8_t *end, struct rpcrt__gaps *gaps)
+{
+    struct rpcrt__call_stream *stream = call->stream;
+    struct rpcrt__allowance *allowance = &connection->allowance;
+    size_t cost = rpcrt__outflow_next_cost(&stream->out);
+    size_t writable = rpcrt__outflow_writable(&stream->out);
+    struct rpcrt__piece *piece =
+        stream->out.retain_sent && !rpcrt__list_empty(&stream->out.pieces)
+            ? RPCRT__ELEMENT(stream->out.pieces.next, struct rpcrt__piece, node)
+            : NULL;
+
+    if (rpcrt__inflow_owes(&stream->in)) {
+        return rpcrt__inflow_put_grant(&stream->in, call->by_id.id, at, end);
+    }
+    if (cost > 0 &&
+        !rpcrt__allowance_covers(allowance, &stream->allowance, cost)) {
+        return rpcrt__allowance_ask(&stream->allowance, call->by_id.id, cost,
+                                    at, end);
+    }
+    at = rpcrt__outflow_put(&stream->out, call->by_id.id, true, at, end, gaps);
+    if (at != NULL) {
+        rpcrt__allowance_take(allowance, &stream->allowance, cost);
+    }
+    rpcrt__call_stream_drained(call, piece, writable);
+    return at;
+}
+
+static uint8_t *
+put_next(struct rpcrt__native_connection *connection, struct rpcrt_call *call,
          uint8_t *at, const uint8_t *end, struct rpcrt__gaps *gaps,
          uint64_t *now_ns)
 {
@@ -198,7 +232,7 @@ put_next(struct rpcrt__connection *connection, struct rpcrt_call *call,
     }
     return call->attempt.out_sent < call->out_size
                ? put_data(call, at, end, gaps)
-               : rpcrt__call_stream_put(call, at, end, gaps);
+               : put_stream(connection, call, at, end, gaps);
 }
 
 /* Return the cost of a call's single request if that needs an allowance, or else
@@ -216,13 +250,13 @@ static bool
 has_more(const struct rpcrt_call *call)
 {
     return call->attempt.out_sent < call->out_size ||
-           (call->streaming && rpcrt__call_stream_has_frames(call));
+           (call->streaming && rpcrt__call_stream_has_output(call));
 }
 
 /* Return an upper bound on the bytes needed to open a call, excluding the CALL
  * frame's header. */
 static size_t
-open_size(const struct rpcrt__connection *connection,
+open_size(const struct rpcrt__native_connection *connection,
           const struct rpcrt_call *call)
 {
     size_t size = RPCRT__CALL_SIZE + RPCRT__STAMP_SIZE + call->out_size;
@@ -236,7 +270,7 @@ open_size(const struct rpcrt__connection *connection,
 
 /* Return an estimate of the total size of a call's pending frames. */
 static size_t
-frames_size(const struct rpcrt__connection *connection,
+frames_size(const struct rpcrt__native_connection *connection,
             const struct rpcrt_call *call)
 {
     size_t rest = call->attempt.written
@@ -245,20 +279,27 @@ frames_size(const struct rpcrt__connection *connection,
 
     rest += call->attempt.window_due ? RPCRT__FRAME_SIZE + 4 : 0;
     rest += (rest / RPCRT_DATA_FRAME_MAX + 1) * RPCRT__FRAME_SIZE;
-    return call->streaming ? rest + rpcrt__call_stream_frames_size(call) : rest;
+    if (call->streaming) {
+        /* `queued` includes RPCRT__MESSAGE_COST per message, which covers the frame
+         * headers unless a message needs many frames. */
+        rest += 2 * (size_t)RPCRT__FRAME_SIZE + 4 + call->stream->out.queued;
+    }
+    return rest;
 }
 
 size_t
-rpcrt__connection_estimate(const struct rpcrt__connection *connection)
+rpcrt__native_estimate(const struct rpcrt__native_connection *connection)
 {
-    size_t size =
-        RPCRT__HEADER_SIZE + (2 + connection->n_cancels) * RPCRT__FRAME_SIZE;
-    const struct rpcrt__list *node = connection->sending.next;
-    size_t size_max = rpcrt__rate_size_max(
-        &connection->credits.rate, rpcrt__connection_n_written(connection),
-        connection->transport_size_max);
+    size_t size = RPCRT__HEADER_SIZE +
+                  (2 + connection->base.n_cancels) * RPCRT__FRAME_SIZE;
+    const struct rpcrt__list *node = connection->base.sending.next;
+    size_t size_max =
+        rpcrt__rate_size_max(&connection->credits.rate,
+                             rpcrt__connection_n_written(&connection->base),
+                             connection->transport_size_max);
 
-    for (; node != &connection->sending && size < size_max; node = node->next) {
+    for (; node != &connection->base.sending && size < size_max;
+         node = node->next) {
         const void *call =
             (const char *)node - offsetof(struct rpcrt_call, queue);
 
@@ -267,27 +308,9 @@ rpcrt__connection_estimate(const struct rpcrt__connection *connection)
     return size < size_max ? size : size_max;
 }
 
-bool
-rpcrt__connection_set_aside_if_late(struct rpcrt__connection *connection,
-                                    struct rpcrt_call *call, uint64_t *now_ns)
-{
-    if (call->attempt.written || call->deadline_ns == RPCRT__NEVER) {
-        return false;
-    }
-    if (*now_ns == 0) {
-        *now_ns = rpcrt__now_ns();
-    }
-    if (call->deadline_ns > *now_ns) {
-        return false;
-    }
-    rpcrt__list_remove(&call->queue);
-    rpcrt__list_append(&connection->allowance.waiting, &call->queue);
-    return true;
-}
-
 size_t
-rpcrt__connection_write(struct rpcrt__connection *connection, uint8_t *body,
-                        size_t size, struct rpcrt__gaps *gaps)
+rpcrt__native_write(struct rpcrt__native_connection *connection, uint8_t *body,
+                    size_t size, struct rpcrt__gaps *gaps)
 {
     struct rpcrt__allowance *allowance = &connection->allowance;
     uint8_t *at = body + RPCRT__HEADER_SIZE;
@@ -295,15 +318,16 @@ rpcrt__connection_write(struct rpcrt__connection *connection, uint8_t *body,
     uint64_t now_ns = 0;
 
     at = put_control(connection, at, end);
-    while (!rpcrt__list_empty(&connection->sending)) {
-        struct rpcrt_call *call =
-            RPCRT__ELEMENT(connection->sending.next, struct rpcrt_call, queue);
+    while (!rpcrt__list_empty(&connection->base.sending)) {
+        struct rpcrt_call *call = RPCRT__ELEMENT(connection->base.sending.next,
+                                                 struct rpcrt_call, queue);
         uint64_t cost = cost_to_open(call);
         bool waits = cost > 0 && !rpcrt__allowance_covers(
                                      allowance, &allowance->singles, cost);
         uint8_t *next;
 
-        if (rpcrt__connection_set_aside_if_late(connection, call, &now_ns)) {
+        if (rpcrt__connection_set_aside_if_late(&connection->base, call,
+                                                &now_ns)) {
             continue;
         }
         next = waits
@@ -315,14 +339,14 @@ rpcrt__connection_write(struct rpcrt__connection *connection, uint8_t *body,
         at = next;
         rpcrt__list_remove(&call->queue);
         if (waits) {
-            rpcrt__list_append(&allowance->waiting, &call->queue);
+            rpcrt__list_append(&connection->base.set_aside, &call->queue);
             continue;
         }
         if (cost > 0) {
             rpcrt__allowance_take(allowance, &allowance->singles, cost);
         }
         if (has_more(call)) {
-            rpcrt__list_append(&connection->sending, &call->queue);
+            rpcrt__list_append(&connection->base.sending, &call->queue);
         } else {
             call->state = RPCRT__CALL_SENT;
         }

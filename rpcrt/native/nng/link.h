@@ -47,6 +47,26 @@ enum rpcrt_code rpcrt__address_check(const char *address, bool tls,
 
 struct rpcrt__client_link;
 
+struct rpcrt__client_link_events {
+    /* Receive the reply to the request on `slot`, which is now free. The callee
+     * owns `msg`. */
+    void (*on_reply)(void *arg, unsigned slot, struct rpcrt__msg *msg);
+    /* Report that the connection is lost. Called once, and only after a
+     * successful dial. A reply in transit may be delivered concurrently, or
+     * later. */
+    void (*on_down)(void *arg, const struct rpcrt__error *why);
+};
+
+struct rpcrt__client_link_options {
+    const char *address;
+    struct rpcrt__tls_identity *tls; /* NULL for plaintext; must outlive the
+                                        link */
+    const char *server_name;         /* for TLS; NULL: the address's host */
+    struct rpcrt__dial_options dial;
+    unsigned slots;
+    size_t message_size_max;
+};
+
 /* Create a client link, without any I/O. The caller owns it. */
 enum rpcrt_code
 rpcrt__client_link_new(const struct rpcrt__client_link_options *options,
@@ -64,7 +84,8 @@ enum rpcrt_code rpcrt__client_link_dial(void *arg,
                                         struct rpcrt__error *ret_error);
 
 /* Send `msg` on a free slot, taking ownership of it. Never blocks. If the
- * message can't be sent, the link goes down. */
+ * message can't be sent, the link goes down. `polls` means that this thread will
+ * poll next, for the link's only running call. */
 void rpcrt__client_link_send(void *arg, unsigned slot, struct rpcrt__msg *msg,
                              bool polls);
 

@@ -1,7 +1,8 @@
 /*
  * A connection that begins without memory for its first message.
  */
-#include "client/connections/connection.h"
+#include "native/client/connection.h"
+#include "native/client/protocol.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>
@@ -65,8 +66,11 @@ Test(greeting, names_memory_when_there_is_none)
         .lock = PTHREAD_MUTEX_INITIALIZER,
         .options = {.contexts = 8, .connect_timeout_ms = 1000}};
     static struct rpcrt__endpoint endpoint = {.channel = &channel};
-    static struct rpcrt__connection connection = {
-        .channel = &channel, .endpoint = &endpoint, .transport = &transport};
+    static struct rpcrt__native_connection connection = {
+        .base = {.channel = &channel,
+                 .endpoint = &endpoint,
+                 .protocol = &rpcrt__native_client_protocol,
+                 .transport = &transport}};
     char address[] = "tcp://127.0.0.1:1";
     struct rpcrt__error error;
     struct block *taken;
@@ -74,11 +78,11 @@ Test(greeting, names_memory_when_there_is_none)
 
     endpoint.address = address;
     rpcrt__list_init(&channel.waiting);
-    rpcrt__list_init(&connection.sending);
-    rpcrt__idmap_init(&connection.calls);
+    rpcrt__list_init(&connection.base.sending);
+    rpcrt__idmap_init(&connection.base.calls);
     rpcrt__client_credits_init(&connection.credits, 8);
     taken = take_all();
-    code = rpcrt__connection_open(&connection, &error);
+    code = rpcrt__connection_open(&connection.base, &error);
     give_back(taken);
     cr_assert_eq(code, RPCRT_RESOURCE_EXHAUSTED, "%s", error.text);
     cr_assert_not_null(strstr(error.text, "no memory"), "%s", error.text);

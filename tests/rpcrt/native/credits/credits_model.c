@@ -1,5 +1,5 @@
 /*
- * The pumps here are those of client/connections/connection.c and server/session_write.c without
+ * The pumps here are those of native/client/send.c and server/session_write.c without
  * bytes and calls; all arithmetic is the real one.
  */
 #include "rpcrt/native/credits/credits_model.h"

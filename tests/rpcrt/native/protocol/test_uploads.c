@@ -2,7 +2,7 @@
  * An upload's small messages wait for a reply that the server owes, and for
  * nothing else. The test's own thread plays the server.
  */
-#include "client/connections/connection.h"
+#include "native/client/connection.h"
 #include "client/calls/stream.h"
 #include "rpcrt/native/protocol/peer.h"
 
@@ -22,7 +22,7 @@ struct stage {
     uint32_t credit; /* of the latest message */
     struct rpcrt_channel *channel;
     struct rpcrt_call *call;
-    struct rpcrt__connection *connection;
+    struct rpcrt__native_connection *connection;
 };
 
 static void
@@ -109,7 +109,7 @@ stage_open(struct stage *stage, void (*open)(struct rpcrt_call *call))
     bed_await(&stage->n_greeted, 1);
     (void)await(stage, CALL, 1);
     pthread_mutex_lock(&stage->channel->lock);
-    stage->connection = stage->call->connection;
+    stage->connection = rpcrt__native_connection_of(stage->call->connection);
     stage->connection->credits.rtt.round_trip_ns =
         1; /* on a busy machine too */
     n_to_send = stage->connection->credits.keep + 1 +
@@ -221,7 +221,8 @@ Test(uploads, delay_no_other_call_and_no_cancel)
 Test(uploads, delay_no_ping_and_no_pong)
 {
     STAGE(stage, probe_sum_open);
-    bool *due[] = {&stage.connection->ping_due, &stage.connection->pong_due};
+    bool *due[] = {&stage.connection->base.ping_due,
+                   &stage.connection->pong_due};
 
     for (size_t i = 0; i < 2; i++) {
         hold_three(&stage);
