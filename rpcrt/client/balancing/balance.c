@@ -22,7 +22,7 @@ qualifies(const struct rpcrt__endpoint *endpoint, const struct rpcrt_call *call,
     /* A bound retry has only one server to go to, whatever its status. */
     return endpoint->current != NULL &&
            rpcrt__attempts_fit(call, endpoint->current) &&
-           (tier != HEALTHY || call->attempts.bound ||
+           (tier != HEALTHY || call->attempts.bound != RPCRT__UNBOUND ||
             endpoint->current->health.state == RPCRT__HEALTHY) &&
            (tier == ANY || rpcrt__eject_admits(endpoint, now_ns));
 }
@@ -68,7 +68,7 @@ pick(struct rpcrt_channel *channel, const struct rpcrt_call *call)
     struct rpcrt__endpoint *endpoint;
 
     if (channel->n_endpoints != 1 || channel->n_ejected != 0 ||
-        call->attempts.bound) {
+        call->attempts.bound != RPCRT__UNBOUND) {
         return choose(channel, call, HEALTHY);
     }
     endpoint = channel->endpoints[0];
@@ -351,7 +351,7 @@ try_assign(struct rpcrt_channel *channel, struct rpcrt_call *call,
     if (endpoint == NULL && channel->n_unconnected < channel->n_endpoints) {
         endpoint = fall_back(channel, call);
     }
-    if (endpoint == NULL && call->attempts.bound &&
+    if (endpoint == NULL && call->attempts.bound != RPCRT__UNBOUND &&
         !rpcrt__attempts_may_fit_later(call, may_connect_soon(channel))) {
         rpcrt__attempts_fail_bound(call, delivery);
         return true;
@@ -377,7 +377,8 @@ may_send_early(const struct rpcrt_call *call,
                const struct rpcrt__connection *connection)
 {
     return (call->method->flags & RPCRT_METHOD_NO_SIDE_EFFECTS) != 0 &&
-           !rpcrt__sends_stream(call) && !call->attempts.bound &&
+           !rpcrt__sends_stream(call) &&
+           call->attempts.bound == RPCRT__UNBOUND &&
            !call->attempts.may_have_run &&
            !has_too_much_metadata(connection, call) &&
            (call->n_out_metadata == 0 ||
@@ -424,12 +425,12 @@ rpcrt__channel_assign(struct rpcrt_call *call, struct rpcrt__delivery *delivery)
             channel->options.balancing != RPCRT_PICK_FIRST) {
             dial_now(channel);
         }
-    } else if (!call->wait_for_ready && !may_connect_soon(channel)) {
+    } else if (!rpcrt__waits_for_ready(call) && !may_connect_soon(channel)) {
         fail_unassigned(channel, call, delivery);
     } else {
         rpcrt__list_append(&channel->waiting, &call->queue);
         dial_now(channel);
-        if (!call->wait_for_ready && !may_connect_soon(channel)) {
+        if (!rpcrt__waits_for_ready(call) && !may_connect_soon(channel)) {
             /* Dialing failed at once, because no thread could be started. */
             rpcrt__list_remove(&call->queue);
             fail_unassigned(channel, call, delivery);
@@ -509,7 +510,7 @@ rpcrt__channel_fail_waiting(struct rpcrt_channel *channel,
     }
     RPCRT__EACH(struct rpcrt_call, call, queue, &channel->waiting)
     {
-        if (!call->wait_for_ready) {
+        if (!rpcrt__waits_for_ready(call)) {
             fail_unassigned(channel, call, delivery);
         }
     }

@@ -187,8 +187,9 @@ rpcrt__call_deliver(struct rpcrt_call *call, struct rpcrt__delivery *delivery)
     if (call->done == NULL) {
         /* TAKING stops another use from starting before rpcrt_call_unary() has
          * taken the reply. */
-        switch (atomic_exchange(&call->blocked,
-                                call->unary ? RPCRT__TAKING : RPCRT__OVER)) {
+        switch (atomic_exchange(&call->blocked, call->kind == RPCRT__USE_UNARY
+                                                    ? RPCRT__TAKING
+                                                    : RPCRT__OVER)) {
         case RPCRT__ASLEEP:
             (void)sem_post(&call->over);
             break;
@@ -512,8 +513,7 @@ begin_use(struct rpcrt_call *call, const struct rpcrt_method *method,
     rpcrt__queue_leave(call);
     reset(call, method);
     call->cancelled_stream = cancelled_stream;
-    call->opened = false;
-    call->unary = false;
+    call->kind = RPCRT__USE_STARTED;
     atomic_store_explicit(&call->done, done, memory_order_release);
     call->done_arg = arg;
     call->may_hold = done == rpcrt_queue_done && rpcrt__queue_join(arg, call);
@@ -605,7 +605,7 @@ start(struct rpcrt_call *call, const struct rpcrt_method *method,
     if (!begin_use(call, method, queued && arg == NULL ? NULL : done, arg)) {
         return false;
     }
-    call->unary = poller != NULL;
+    call->kind = poller != NULL ? RPCRT__USE_UNARY : RPCRT__USE_STARTED;
     if (queued && arg == NULL) {
         (void)rpcrt__error_set(&call->result, RPCRT_INVALID_ARGUMENT,
                                "%s: no completion queue was given",
@@ -638,7 +638,7 @@ rpcrt_call_open(struct rpcrt_call *call, const struct rpcrt_method *method,
         rpcrt__misuse_begin(call, method, NULL, NULL);
         return;
     }
-    call->opened = true;
+    call->kind = RPCRT__USE_OPENED;
     if (call->cancelled_stream != NULL) {
         rpcrt__call_note(call, "the stream that this call had open was "
                                "cancelled when it opened this one");

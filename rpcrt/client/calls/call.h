@@ -69,6 +69,20 @@ enum rpcrt__queue_state {
     RPCRT__QUEUE_STREAM /* stays in the queue when it is taken */
 };
 
+/* The function that began a use. */
+enum rpcrt__use_kind : uint8_t {
+    RPCRT__USE_STARTED, /* rpcrt_call_start() */
+    RPCRT__USE_UNARY,   /* rpcrt_call_unary() */
+    RPCRT__USE_OPENED   /* rpcrt_call_open() */
+};
+
+/* Whether a call waits for a server that can't be reached. */
+enum rpcrt__wait : uint8_t {
+    RPCRT__WAIT_AS_CONFIGURED, /* the service config decides */
+    RPCRT__WAIT_YES,
+    RPCRT__WAIT_NO
+};
+
 /* How far the current attempt has got, which decides whether the call may run again.
  * It is cleared and copied as a whole, so zero must mean "not yet". */
 struct rpcrt__attempt {
@@ -156,9 +170,8 @@ struct rpcrt_call {
     bool had_slots; /* the previous use's slots are still to be discarded */
     uint8_t
         refusal; /* the code of the running interceptor's rpcrt_call_refuse() */
-    bool may_hold;  /* may wait for others to be sent with (hold.h) */
-    bool opened;    /* this use began with rpcrt_call_open() */
-    bool unary;     /* this use runs inside rpcrt_call_unary() */
+    bool may_hold; /* may wait for others to be sent with (hold.h) */
+    enum rpcrt__use_kind kind;
     bool streaming; /* this use is a stream, and `stream` is set up */
     bool is_child;  /* this use is attached to `parent` */
     enum rpcrt_code parent_code; /* how `parent` was cancelled, or OK */
@@ -168,9 +181,7 @@ struct rpcrt_call {
     bool traced;
     bool trace_carried; /* the runtime put the trace entries in `metadata` */
     bool call_id_inherited; /* "call-id" in `metadata` came from the parent */
-    bool wait_for_ready;
-    bool wait_chosen;     /* the program set `wait_for_ready`, overriding the
-                         service config */
+    enum rpcrt__wait wait;
     bool retires_replies; /* see rpcrt__call_retire_reply() */
     /* Being freed, so it must not start again. Another thread sets this, so keep it
      * out of the word above, whose flags gcc reads with one load. */
@@ -283,6 +294,21 @@ static inline bool
 rpcrt__is_stream(const struct rpcrt_call *call)
 {
     return rpcrt__sends_stream(call) || rpcrt__receives_stream(call);
+}
+
+static inline bool
+rpcrt__is_opened(const struct rpcrt_call *call)
+{
+    return call->kind == RPCRT__USE_OPENED;
+}
+
+/* Return true if a launched call waits for a server that can't be reached. [locked] */
+static inline bool
+rpcrt__waits_for_ready(const struct rpcrt_call *call)
+{
+    return call->wait == RPCRT__WAIT_AS_CONFIGURED
+               ? call->config != NULL && call->config->wait_for_ready
+               : call->wait == RPCRT__WAIT_YES;
 }
 
 /* Return true if the server's handler may have run in the attempt that is

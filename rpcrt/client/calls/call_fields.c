@@ -252,8 +252,7 @@ rpcrt_call_set_wait_for_ready(struct rpcrt_call *call, bool wait)
     }
     /* The channel's threads read it while the last stream is still open. */
     pthread_mutex_lock(&call->channel->lock);
-    call->wait_for_ready = wait;
-    call->wait_chosen = true;
+    call->wait = wait ? RPCRT__WAIT_YES : RPCRT__WAIT_NO;
     pthread_mutex_unlock(&call->channel->lock);
 }
 

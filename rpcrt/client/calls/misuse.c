@@ -273,7 +273,7 @@ rpcrt__misuse_check(struct rpcrt_call *call, bool opened)
         (void)rpcrt__misuse_cancelled_stream(call);
         return false;
     }
-    if (call->opened != opened) {
+    if (rpcrt__is_opened(call) != opened) {
         (void)rpcrt__misuse(
             call,
             opened

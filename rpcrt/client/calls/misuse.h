@@ -61,7 +61,7 @@ rpcrt__misuse_none(struct rpcrt_call *call, bool opened)
 {
     return (!rpcrt__forked && !atomic_load(&call->misused) &&
             !atomic_load(&call->started_twice) && call->method != NULL &&
-            call->opened == opened &&
+            rpcrt__is_opened(call) == opened &&
             (opened || atomic_load(&call->blocked) == RPCRT__OVER)) ||
            rpcrt__misuse_check(call, opened);
 }

@@ -398,7 +398,7 @@ rpcrt_queue_add_stream(struct rpcrt_queue *queue, struct rpcrt_call *call)
     if (rpcrt__misuse_forked(call)) {
         return RPCRT_FAILED_PRECONDITION;
     }
-    if (!call->opened) {
+    if (!rpcrt__is_opened(call)) {
         return rpcrt__misuse(
             call,
             "no stream is open: call x_open() before rpcrt_queue_add_stream()");

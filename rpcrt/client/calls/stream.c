@@ -251,7 +251,7 @@ check_kind(struct rpcrt_call *call, bool (*fits)(const struct rpcrt_call *call),
             call->method->path);
     } else if (call->cancelled_stream != NULL) {
         (void)rpcrt__misuse_cancelled_stream(call);
-    } else if (call->method == NULL || !call->opened) {
+    } else if (call->method == NULL || !rpcrt__is_opened(call)) {
         (void)rpcrt__misuse(call, "no stream is open: call x_open() before %s",
                             function);
     } else if (call->streaming) {

@@ -211,7 +211,8 @@ make(struct rpcrt_call *call)
         return NULL;
     }
     other->method = call->method;
-    other->wait_for_ready = call->wait_for_ready;
+    other->wait =
+        rpcrt__waits_for_ready(call) ? RPCRT__WAIT_YES : RPCRT__WAIT_NO;
     other->reply_size_max = call->reply_size_max;
     other->deadline_ns = call->deadline_ns;
     other->avoid = call->endpoint;

@@ -133,7 +133,7 @@ rpcrt__extra_renew(struct rpcrt_call *call)
 
     attempts->extra_size = attempts->key_size;
     attempts->n_extra = attempts->key_size > 0;
-    if (attempts->bound && lacks_instance(call)) {
+    if (attempts->bound != RPCRT__UNBOUND && lacks_instance(call)) {
         /* is_harmless() has checked that this fits. */
         (void)add(call, RPCRT_REPLAY_ONLY, "1");
     }
@@ -216,7 +216,7 @@ rpcrt__attempts_reset(struct rpcrt__attempts *attempts)
     attempts->n_backoffs = 0;
     attempts->n_transparent = 0;
     attempts->may_have_run = false;
-    attempts->bound = false;
+    attempts->bound = RPCRT__UNBOUND;
     attempts->text = NULL;
     attempts->hedged = false;
     attempts->idle = false;
@@ -251,8 +251,8 @@ warn_of_idle_policy(const struct rpcrt_call *call)
     }
 }
 
-/* Apply the service config's timeout, size limits and wait-for-ready setting to
- * this use. Fails the call if its request is too large. */
+/* Apply the service config's timeout and size limits to this use.
+ * Fails the call if its request is too large. */
 static void
 apply_config(struct rpcrt_call *call)
 {
@@ -269,9 +269,6 @@ apply_config(struct rpcrt_call *call)
         }
     }
     method = call->config;
-    if (!call->wait_chosen) {
-        call->wait_for_ready = method != NULL && method->wait_for_ready;
-    }
     call->request_size_max = UINT32_MAX;
     call->reply_size_max = call->channel->options.message_size_max;
     if (method == NULL) {
@@ -387,10 +384,10 @@ rpcrt__attempts_forget(struct rpcrt_call *call, enum rpcrt_code code,
     call->result.text[0] = '\0';
     if (rpcrt__call_may_run(call, origin)) {
         attempts->may_have_run = true;
-        if (rpcrt__method_needs_key(call->method) && !attempts->bound &&
-            call->connection != NULL) {
-            attempts->bound = true;
-            attempts->bound_to_connection = lacks_instance(call);
+        if (rpcrt__method_needs_key(call->method) &&
+            attempts->bound == RPCRT__UNBOUND && call->connection != NULL) {
+            attempts->bound = lacks_instance(call) ? RPCRT__BOUND_TO_CONNECTION
+                                                   : RPCRT__BOUND_TO_INSTANCE;
             attempts->instance = call->connection->instance;
         }
     }
@@ -526,7 +523,7 @@ rpcrt__attempts_fit(const struct rpcrt_call *call,
                     const struct rpcrt__connection *connection)
 {
     RPCRT__HOLDS(&call->channel->lock);
-    return !call->attempts.bound ||
+    return call->attempts.bound == RPCRT__UNBOUND ||
            call->attempts.instance == connection->instance;
 }
 
@@ -536,7 +533,7 @@ rpcrt__attempts_may_fit_later(const struct rpcrt_call *call, bool may_connect)
     const struct rpcrt_channel *channel = call->channel;
 
     RPCRT__HOLDS(&channel->lock);
-    if (call->attempts.bound_to_connection) {
+    if (call->attempts.bound == RPCRT__BOUND_TO_CONNECTION) {
         return false;
     }
     for (size_t i = 0; i < channel->n_endpoints; i++) {
@@ -624,7 +621,8 @@ needs_previous_error(const struct rpcrt_call *call)
 {
     return call->attempts.text != NULL &&
            (call->origin == RPCRT_ORIGIN_LOCAL ||
-            (call->attempts.bound && call->origin == RPCRT_ORIGIN_RUNTIME &&
+            (call->attempts.bound != RPCRT__UNBOUND &&
+             call->origin == RPCRT_ORIGIN_RUNTIME &&
              call->result.code == RPCRT_FAILED_PRECONDITION));
 }
 

@@ -60,6 +60,13 @@ enum rpcrt__next {
     RPCRT__NEXT_HEDGE  /* start an attempt alongside the running ones */
 };
 
+/* Where a call may be retried, because only there is its idempotency key known. */
+enum rpcrt__binding : uint8_t {
+    RPCRT__UNBOUND,
+    RPCRT__BOUND_TO_INSTANCE,
+    RPCRT__BOUND_TO_CONNECTION /* `instance` names a single connection */
+};
+
 /* A call's retry and hedging state. The fields that every use needs come last,
  * next to the hot fields of struct rpcrt_call. */
 struct rpcrt__attempts {
@@ -75,9 +82,8 @@ struct rpcrt__attempts {
     uint64_t earliest_ns; /* a server wants no hedge before this */
     uint64_t key_ns;      /* when a `once` call began, by rpcrt__boot_ns() */
     uint64_t stamp;       /* the server's, from before any attempt could run */
-    bool bound_to_connection; /* `instance` names one connection, if `bound` */
-    uint64_t instance;        /* the server instance to retry on, if `bound` */
-    enum rpcrt_code code;     /* result of the last failed attempt */
+    uint64_t instance;    /* the server instance to retry on, if `bound` */
+    enum rpcrt_code code; /* result of the last failed attempt */
     enum rpcrt_origin origin;
     struct rpcrt__list hedges; /* the hedged attempts, each a call of its own */
     struct rpcrt__list hedge;  /* in the `hedges` list of `primary` */
@@ -94,8 +100,8 @@ struct rpcrt__attempts {
     uint32_t extra_size;    /* bytes used in `extra` */
     uint16_t n_extra;
     bool may_have_run; /* an earlier attempt may have been executed */
-    bool bound;        /* only `instance` may have the idempotency key */
-    bool hedged;       /* a hedge was started in this use */
+    enum rpcrt__binding bound;
+    bool hedged;  /* a hedge was started in this use */
     bool idle;    /* the call's own attempt has failed; hedges may remain */
     bool stopped; /* the server's pushback forbids more hedges */
     bool settled; /* the next use of this method can skip
