@@ -46,12 +46,13 @@ choose(struct rpcrt_channel *channel, const struct rpcrt_call *call,
         if (!qualifies(endpoint, call, tier, now_ns)) {
             continue;
         }
-        if (best == NULL || best->number == call->avoid ||
-            (how == RPCRT_LEAST_IN_FLIGHT && endpoint->number != call->avoid &&
+        if (best == NULL || best->number == call->use.avoid ||
+            (how == RPCRT_LEAST_IN_FLIGHT &&
+             endpoint->number != call->use.avoid &&
              endpoint->n_calls < best->n_calls)) {
             best = endpoint;
         }
-        if (how != RPCRT_LEAST_IN_FLIGHT && best->number != call->avoid) {
+        if (how != RPCRT_LEAST_IN_FLIGHT && best->number != call->use.avoid) {
             break;
         }
     }
@@ -79,7 +80,7 @@ pick(struct rpcrt_channel *channel, const struct rpcrt_call *call)
 static void
 set_peer(struct rpcrt_call *call, const struct rpcrt__endpoint *endpoint)
 {
-    call->endpoint = endpoint->number;
+    call->use.endpoint = endpoint->number;
     if (call->peer_endpoint != endpoint->number) {
         call->peer_endpoint = endpoint->number;
         memcpy(call->peer, endpoint->address, strlen(endpoint->address) + 1);
@@ -89,7 +90,7 @@ set_peer(struct rpcrt_call *call, const struct rpcrt__endpoint *endpoint)
 static uint32_t
 request_size(const struct rpcrt_call *call)
 {
-    return call->out_size - call->out_metadata_size;
+    return call->use.out_size - call->use.out_metadata_size;
 }
 
 /* Return true if a call's metadata is too large for its connection,
@@ -107,7 +108,8 @@ has_too_much_metadata(const struct rpcrt__connection *connection,
     }
     extra_size =
         call->attempts.n == 1 ? call->attempts.extra_size : RPCRT__EXTRA_SIZE;
-    return call->out_metadata_size + extra_size > connection->metadata_size_max;
+    return call->use.out_metadata_size + extra_size >
+           connection->metadata_size_max;
 }
 
 /* Longer keys are cut, which keeps a reserved prefix. */
@@ -119,7 +121,8 @@ find_refused_key(const struct rpcrt__connection *connection,
                  const struct rpcrt_call *call, char ret_key[KEY_SIZE])
 {
     bool (*refuses)(const char *key) = connection->transport->refuses_key;
-    struct rpcrt__entries entries = {call->out, call->out_metadata_size};
+    struct rpcrt__entries entries = {call->use.out,
+                                     call->use.out_metadata_size};
     struct rpcrt__metadata_entry entry;
 
     while (refuses != NULL && rpcrt__entries_next(&entries, &entry)) {
@@ -303,12 +306,12 @@ fall_back(struct rpcrt_channel *channel, const struct rpcrt_call *call)
 {
     uint64_t now_ns = rpcrt__now_ns();
     /* Keep half of the call's time for the server that is there. */
-    uint64_t latest_ns = call->started_ns / 2 + call->deadline_ns / 2;
+    uint64_t latest_ns = call->use.started_ns / 2 + call->use.deadline_ns / 2;
     struct rpcrt__endpoint *endpoint;
 
     (void)dial(channel, true, now_ns);
     if (now_ns < latest_ns && expects_better(channel, now_ns)) {
-        if (call->deadline_ns != RPCRT__NEVER) {
+        if (call->use.deadline_ns != RPCRT__NEVER) {
             rpcrt__channel_wake(channel, latest_ns);
         }
         return NULL;
@@ -381,7 +384,7 @@ may_send_early(const struct rpcrt_call *call,
            call->attempts.bound == RPCRT__UNBOUND &&
            !call->attempts.may_have_run &&
            !has_too_much_metadata(connection, call) &&
-           (call->n_out_metadata == 0 ||
+           (call->use.n_out_metadata == 0 ||
             rpcrt__address_is_tls(connection->endpoint->address));
 }
 
@@ -397,10 +400,10 @@ rpcrt__channel_assign_early(struct rpcrt__connection *connection)
     }
     RPCRT__EACH(struct rpcrt_call, call, queue, &channel->waiting)
     {
-        if (call->out_size > left || !may_send_early(call, connection)) {
+        if (call->use.out_size > left || !may_send_early(call, connection)) {
             continue;
         }
-        left -= call->out_size;
+        left -= call->use.out_size;
         rpcrt__list_remove(&call->queue);
         if (!attach(connection, call)) {
             rpcrt__list_append(&channel->waiting, &call->queue);

@@ -78,7 +78,7 @@ is_trial(const struct rpcrt__endpoint *endpoint, const struct rpcrt_call *call)
 {
     return endpoint->ejected_ns != 0 &&
            (endpoint->probe == call ||
-            call->started_ns >= endpoint->ejected_ns);
+            call->use.started_ns >= endpoint->ejected_ns);
 }
 
 /* Readmit an endpoint after its trial. Under pick-first, those behind it would
@@ -153,7 +153,7 @@ on_error(struct rpcrt__endpoint *endpoint, const struct rpcrt_call *call)
     if (is_trial(endpoint, call)) {
         eject(endpoint);
     } else if (endpoint->ejected_ns == 0 &&
-               call->started_ns >= channel->outage_ns &&
+               call->use.started_ns >= channel->outage_ns &&
                ++endpoint->n_errors >= channel->options.eject_errors) {
         if (has_substitute(endpoint, true)) {
             eject(endpoint);
@@ -179,8 +179,8 @@ on_answer(struct rpcrt__endpoint *endpoint, const struct rpcrt_call *call)
         }
     }
     endpoint->n_errors = 0;
-    if (endpoint->answered_ns < call->started_ns) {
-        endpoint->answered_ns = call->started_ns;
+    if (endpoint->answered_ns < call->use.started_ns) {
+        endpoint->answered_ns = call->use.started_ns;
     }
 }
 
@@ -223,7 +223,7 @@ timed_out(const struct rpcrt_call *call)
 {
     return call->result.code == RPCRT_DEADLINE_EXCEEDED ||
            (call->result.code == RPCRT_CANCELLED &&
-            call->origin != RPCRT_ORIGIN_LOCAL);
+            call->use.origin != RPCRT_ORIGIN_LOCAL);
 }
 
 void
@@ -244,7 +244,7 @@ rpcrt__eject_on_result(struct rpcrt__endpoint *endpoint,
             rpcrt__now_ns() - call->attached_ns >= timeout_ms * RPCRT__MS) {
             on_error(endpoint, call);
         }
-    } else if (call->origin == RPCRT_ORIGIN_LOCAL) {
+    } else if (call->use.origin == RPCRT_ORIGIN_LOCAL) {
         return; /* other local results say nothing about the server */
     } else if (!blames_server(call)) {
         on_answer(endpoint, call);

@@ -136,7 +136,7 @@ prepare(struct rpcrt_call *call, size_t metadata_size_max)
 
     call->is_watch = true;
     call->method = &watch_method;
-    call->deadline_ns = RPCRT__NEVER;
+    call->use.deadline_ns = RPCRT__NEVER;
     call->reply_size_max = REPLY_SIZE_MAX;
     rpcrt__attempts_reset(&call->attempts);
     rpcrt__arena_reset(&call->arena);
@@ -146,18 +146,20 @@ prepare(struct rpcrt_call *call, size_t metadata_size_max)
         rpcrt__call_add_token(call) != RPCRT_OK ||
         rpcrt_call_set_metadata_text(call, RPCRT__CHANNEL_WATCH, "1") !=
             RPCRT_OK ||
-        call->metadata.encoded_size > metadata_size_max) {
+        call->settings.metadata.encoded_size > metadata_size_max) {
         return false;
     }
-    call->n_out_metadata = rpcrt__metadata_n_encoded(&call->metadata);
-    call->out_metadata_size = (uint32_t)call->metadata.encoded_size;
-    call->out_size = call->out_metadata_size + (uint32_t)size;
-    call->out = rpcrt__arena_alloc(&call->arena, call->out_size + 1);
-    if (call->out == NULL) {
+    call->use.n_out_metadata =
+        rpcrt__metadata_n_encoded(&call->settings.metadata);
+    call->use.out_metadata_size =
+        (uint32_t)call->settings.metadata.encoded_size;
+    call->use.out_size = call->use.out_metadata_size + (uint32_t)size;
+    call->use.out = rpcrt__arena_alloc(&call->arena, call->use.out_size + 1);
+    if (call->use.out == NULL) {
         return false;
     }
-    rpcrt__metadata_encode(&call->metadata, call->out);
-    (void)rpcrt__put_text_field(call->out + call->out_metadata_size,
+    rpcrt__metadata_encode(&call->settings.metadata, call->use.out);
+    (void)rpcrt__put_text_field(call->use.out + call->use.out_metadata_size,
                                 REQUEST_SERVICE, service);
     return rpcrt__call_stream_begin(call);
 }

@@ -21,7 +21,8 @@ send_token(void *arg, struct rpcrt_call *call, const char *method)
     char *value;
 
     (void)method;
-    if (rpcrt__metadata_get(&call->metadata, "authorization", NULL) != NULL) {
+    if (rpcrt__metadata_get(&call->settings.metadata, "authorization", NULL) !=
+        NULL) {
         return RPCRT_OK;
     }
     value = rpcrt__alloc(size);

@@ -70,19 +70,19 @@ rpcrt__call_end_now(struct rpcrt_call *call, enum rpcrt_code code,
 {
     RPCRT__HOLDS(&call->channel->lock);
     call->result.code = code;
-    call->origin = origin;
-    call->ended_in_close = call->channel->closing;
-    if (call->note != NULL) {
-        rpcrt__call_append(call, call->note);
+    call->use.origin = origin;
+    call->use.ended_in_close = call->channel->closing;
+    if (call->use.note != NULL) {
+        rpcrt__call_append(call, call->use.note);
     }
     atomic_store_explicit(&call->ended, true, memory_order_release);
-    call->ended_ns =
+    call->use.ended_ns =
         call->connection != NULL && (origin == RPCRT_ORIGIN_HANDLER ||
                                      origin == RPCRT_ORIGIN_RUNTIME)
             ? call->connection->received_ns
             : rpcrt__now_ns();
-    call->channel->idle.active_ns = call->ended_ns;
-    call->may_have_run = rpcrt__call_may_run(call, origin);
+    call->channel->idle.active_ns = call->use.ended_ns;
+    call->use.may_have_run = rpcrt__call_may_run(call, origin);
     if (!rpcrt__attempts_are_over(&call->attempts, code)) {
         rpcrt__attempts_describe(call);
     }
@@ -121,19 +121,19 @@ rpcrt__call_fail(struct rpcrt_call *call, enum rpcrt_code code,
 static void
 end_use(struct rpcrt_call *call)
 {
-    if (call->n_intercepted > 0) {
+    if (call->use.n_intercepted > 0) {
         rpcrt__timers_guard();
     }
     /* Unpack now, so that the interceptors see an unreadable reply as an error. */
-    if (call->n_intercepted > 0 &&
+    if (call->use.n_intercepted > 0 &&
         (call->method->flags & RPCRT_METHOD_SERVER_STREAMING) == 0 &&
         rpcrt__call_unpack(call) == RPCRT_OK &&
         call->channel->chain.has_message_hooks) {
-        rpcrt__call_show_message(call, call->reply_message, true);
+        rpcrt__call_show_message(call, call->use.reply_message, true);
     }
     rpcrt__call_end_chain(call);
-    if (call->is_child) {
-        call->is_child = false;
+    if (call->use.is_child) {
+        call->use.is_child = false;
         rpcrt__child_end(&call->child);
     }
 }
@@ -143,7 +143,7 @@ end_use(struct rpcrt_call *call)
 static struct rpcrt_queue *
 plain_queue(const struct rpcrt_call *call)
 {
-    return call->done == rpcrt_queue_done && call->n_intercepted == 0 &&
+    return call->done == rpcrt_queue_done && call->use.n_intercepted == 0 &&
                    !call->attempts.hedged
                ? call->done_arg
                : NULL;
@@ -187,9 +187,9 @@ rpcrt__call_deliver(struct rpcrt_call *call, struct rpcrt__delivery *delivery)
     if (call->done == NULL) {
         /* TAKING stops another use from starting before rpcrt_call_unary() has
          * taken the reply. */
-        switch (atomic_exchange(&call->blocked, call->kind == RPCRT__USE_UNARY
-                                                    ? RPCRT__TAKING
-                                                    : RPCRT__OVER)) {
+        switch (atomic_exchange(
+            &call->blocked,
+            call->use.kind == RPCRT__USE_UNARY ? RPCRT__TAKING : RPCRT__OVER)) {
         case RPCRT__ASLEEP:
             (void)sem_post(&call->over);
             break;
@@ -257,7 +257,7 @@ rpcrt_call_cancel_from_signal(struct rpcrt_call *call)
 static void
 fail_with_parent(struct rpcrt_call *call, struct rpcrt__delivery *delivery)
 {
-    rpcrt__call_fail(call, call->parent_code, RPCRT_ORIGIN_LOCAL, delivery,
+    rpcrt__call_fail(call, call->use.parent_code, RPCRT_ORIGIN_LOCAL, delivery,
                      "%s: the parent call has ended", call->method->path);
 }
 
@@ -279,7 +279,7 @@ cancel_child(void *arg, const struct rpcrt__parent *parent)
 
     rpcrt__delivery_init(&delivery);
     pthread_mutex_lock(&channel->lock);
-    call->parent_code = code_of(parent);
+    call->use.parent_code = code_of(parent);
     if (call->state != RPCRT__CALL_IDLE) {
         fail_with_parent(call, &delivery);
         rpcrt__channel_deliver_later(channel, &delivery);
@@ -294,8 +294,11 @@ cancel_child(void *arg, const struct rpcrt__parent *parent)
 static void
 reset(struct rpcrt_call *call, const struct rpcrt_method *method)
 {
-    call->had_slots = call->slots != NULL;
-    if (call->had_slots) {
+    bool had_slots = call->use.slots != NULL;
+
+    call->use = (struct rpcrt__call_use){.origin = RPCRT_ORIGIN_LOCAL,
+                                         .had_slots = had_slots};
+    if (had_slots) {
         call->request_arena = rpcrt__call_spare_arena(call);
     }
     rpcrt__arena_reset(call->request_arena);
@@ -317,19 +320,7 @@ reset(struct rpcrt_call *call, const struct rpcrt_method *method)
     }
     rpcrt__attempts_reset(&call->attempts);
     atomic_store_explicit(&call->cancelled, false, memory_order_relaxed);
-    call->parent_code = RPCRT_OK;
-    call->endpoint = 0;
-    call->avoid = 0;
-    call->reply = NULL;
-    call->reply_message = NULL;
-    call->may_have_run = false;
-    call->lacks_key = false;
-    call->slots = NULL;
-    call->has_span = false;
-    call->is_refused = false;
     call->result.code = RPCRT_OK;
-    call->note = NULL;
-    call->origin = RPCRT_ORIGIN_LOCAL;
 }
 
 /* Record the launch time, and apply the call's own timeout, which counts from
@@ -337,11 +328,11 @@ reset(struct rpcrt_call *call, const struct rpcrt_method *method)
 static void
 start_clock(struct rpcrt_call *call, uint64_t now_ns)
 {
-    uint64_t own_ns = rpcrt__deadline_ns(now_ns, call->timeout_ms);
+    uint64_t own_ns = rpcrt__deadline_ns(now_ns, call->settings.timeout_ms);
 
-    call->started_ns = now_ns;
-    if (own_ns < call->deadline_ns) {
-        call->deadline_ns = own_ns;
+    call->use.started_ns = now_ns;
+    if (own_ns < call->use.deadline_ns) {
+        call->use.deadline_ns = own_ns;
     }
 }
 
@@ -359,7 +350,7 @@ end_silently(struct rpcrt_call *call)
     (void)rpcrt__error_set(&call->result, RPCRT_CANCELLED,
                            "%s: the call or its channel is being freed",
                            call->method->path);
-    call->ended_ns = rpcrt__now_ns();
+    call->use.ended_ns = rpcrt__now_ns();
     atomic_store(&call->ended, true);
     rpcrt__delivery_init(&delivery);
     atomic_store(&delivery.current, call);
@@ -384,24 +375,24 @@ rpcrt__call_launch(struct rpcrt_call *call, uint64_t now_ns,
 
     RPCRT__HOLDS(&channel->lock);
     start_clock(call, now_ns);
-    if (call->done != NULL && (call->freeing || call->is_refused)) {
+    if (call->done != NULL && (call->freeing || call->use.is_refused)) {
         end_silently(call);
         return;
     }
     rpcrt__idle_on_call(channel, now_ns);
     call->state = RPCRT__CALL_WAITING;
     rpcrt__list_append(&channel->calls, &call->live);
-    if (call->parent_code != RPCRT_OK) {
+    if (call->use.parent_code != RPCRT_OK) {
         fail_with_parent(call, delivery);
     } else if (atomic_load_explicit(&call->cancelled, memory_order_relaxed)) {
         rpcrt__call_fail_cancelled(call, delivery);
     } else if (code != RPCRT_OK) {
         rpcrt__call_end(call, code, RPCRT_ORIGIN_LOCAL, delivery);
     } else {
-        if (call->deadline_ns < channel->wake_ns) {
-            rpcrt__channel_wake(channel, call->deadline_ns);
+        if (call->use.deadline_ns < channel->wake_ns) {
+            rpcrt__channel_wake(channel, call->use.deadline_ns);
         }
-        if (call->lacks_key) {
+        if (call->use.lacks_key) {
             rpcrt__attempts_await_key(call);
             return;
         }
@@ -421,7 +412,7 @@ give_to_channel(struct rpcrt_call *call, struct rpcrt__poller *poller)
     struct rpcrt__delivery delivery;
     bool completes = call->done != NULL;
     /* In a callback, the launch may deliver the call, which is then not ours. */
-    bool may_hold = call->may_hold && !rpcrt__channel_in_callback(NULL);
+    bool may_hold = call->use.may_hold && !rpcrt__channel_in_callback(NULL);
 
     if (completes && rpcrt__channel_defer(call)) {
         return;
@@ -512,14 +503,13 @@ begin_use(struct rpcrt_call *call, const struct rpcrt_method *method,
     rpcrt__misuse_forget(call);
     rpcrt__queue_leave(call);
     reset(call, method);
-    call->cancelled_stream = cancelled_stream;
-    call->kind = RPCRT__USE_STARTED;
+    call->use.cancelled_stream = cancelled_stream;
     atomic_store_explicit(&call->done, done, memory_order_release);
     call->done_arg = arg;
-    call->may_hold = done == rpcrt_queue_done && rpcrt__queue_join(arg, call);
+    call->use.may_hold =
+        done == rpcrt_queue_done && rpcrt__queue_join(arg, call);
     rpcrt__call_begin_chain(call);
-    call->started_ns = 0;
-    call->deadline_ns =
+    call->use.deadline_ns =
         rpcrt__is_tied(&call->tie) ? call->tie.deadline_ns : RPCRT__NEVER;
     return true;
 }
@@ -554,7 +544,7 @@ pack_request(struct rpcrt_call *call, const ProtobufCMessage *request)
     if (!is_empty) {
         rpcrt__arena_reset(&call->arena);
     }
-    if (call->had_slots) {
+    if (call->use.had_slots) {
         rpcrt__arena_reset(rpcrt__call_spare_arena(call));
     }
     if (call->stream != NULL) {
@@ -569,10 +559,10 @@ attach_to_parent(struct rpcrt_call *call)
     struct rpcrt__parent *parent = rpcrt__tie_lock(&call->tie);
 
     if (parent != NULL) {
-        call->is_child =
+        call->use.is_child =
             rpcrt__child_begin(&call->child, parent, cancel_child, call);
-        if (!call->is_child) {
-            call->parent_code = code_of(parent);
+        if (!call->use.is_child) {
+            call->use.parent_code = code_of(parent);
         }
     }
     rpcrt__tie_unlock(parent);
@@ -605,7 +595,7 @@ start(struct rpcrt_call *call, const struct rpcrt_method *method,
     if (!begin_use(call, method, queued && arg == NULL ? NULL : done, arg)) {
         return false;
     }
-    call->kind = poller != NULL ? RPCRT__USE_UNARY : RPCRT__USE_STARTED;
+    call->use.kind = poller != NULL ? RPCRT__USE_UNARY : RPCRT__USE_STARTED;
     if (queued && arg == NULL) {
         (void)rpcrt__error_set(&call->result, RPCRT_INVALID_ARGUMENT,
                                "%s: no completion queue was given",
@@ -638,11 +628,11 @@ rpcrt_call_open(struct rpcrt_call *call, const struct rpcrt_method *method,
         rpcrt__misuse_begin(call, method, NULL, NULL);
         return;
     }
-    call->kind = RPCRT__USE_OPENED;
-    if (call->cancelled_stream != NULL) {
+    call->use.kind = RPCRT__USE_OPENED;
+    if (call->use.cancelled_stream != NULL) {
         rpcrt__call_note(call, "the stream that this call had open was "
                                "cancelled when it opened this one");
-        call->cancelled_stream = NULL;
+        call->use.cancelled_stream = NULL;
     }
     if (!rpcrt__is_stream(call)) {
         (void)rpcrt__error_set(&call->result, RPCRT_INVALID_ARGUMENT,

@@ -1,7 +1,8 @@
 /*
  * struct rpcrt_call: the program's settings, and the state of the current use.
  * A "use" is one RPC, from its start to its result. A call can be used again
- * and again.
+ * and again. A member's place says how long it lives: `settings` outlive a use, and
+ * `use` and `attempt` are each cleared as a whole when the next one begins.
  *
  *   IDLE --start--> WAITING --assigned--> SENDING <----> SENT
  *                      ^                     |             |
@@ -83,10 +84,65 @@ enum rpcrt__wait : uint8_t {
     RPCRT__WAIT_NO
 };
 
+/* What the program has set. The members that every use reads come first. */
+struct rpcrt__call_settings {
+    struct rpcrt__metadata metadata; /* request metadata, on the heap */
+    uint32_t timeout_ms;
+    enum rpcrt__wait wait; /* [locked] */
+    bool retires_replies;  /* see rpcrt__call_retire_reply() */
+    bool traced;           /* `trace` is set */
+    bool trace_carried;    /* the runtime put the trace entries in `metadata` */
+    bool call_id_inherited; /* "call-id" in `metadata` came from the parent */
+    void *tag;
+    rpcrt_done_fn *on_ready; /* for rpcrt_queue_dispatch_for(), or NULL */
+    void *ready_arg;
+    struct rpcrt_trace trace;
+    char *trace_state;
+};
+
+/* The state of one use, which lasts until the next begins. It is cleared without the
+ * lock, so it has nothing that another thread may touch between two uses. */
+struct rpcrt__call_use {
+    /* the method of a stream that this unary use cancelled, or NULL */
+    const struct rpcrt_method *cancelled_stream;
+    struct rpcrt__slot *slots;
+    const char *note; /* a warning to append to the result's message, or NULL */
+    ProtobufCMessage *reply_message;
+    uint64_t started_ns; /* launch time; 0 before the launch */
+    uint64_t ended_ns;
+    uint64_t deadline_ns;
+    uint64_t endpoint; /* number of the endpoint last used; 0 for none yet */
+    uint64_t avoid;    /* number of an endpoint to use only as a last resort */
+
+    uint8_t *out; /* the encoded metadata, then the packed request */
+    struct rpcrt__share *out_share; /* holds `out`, or is NULL; no reference */
+    uint32_t out_size;
+    uint32_t out_metadata_size;
+    uint16_t n_out_metadata;
+
+    enum rpcrt__use_kind kind;
+    uint8_t
+        refusal; /* the code of the running interceptor's rpcrt_call_refuse() */
+    unsigned n_intercepted; /* interceptors that have begun and not yet ended */
+    enum rpcrt_origin origin;
+    enum rpcrt_code parent_code; /* how the parent was cancelled, or OK */
+    bool lacks_key; /* its idempotency key awaits the kernel's seed */
+    bool may_have_run;
+    bool had_slots; /* the previous use's slots are still to be discarded */
+    bool may_hold;  /* may wait for others to be sent with (hold.h) */
+    bool is_child;  /* attached to its parent */
+    bool has_span;  /* the call's `span` is valid */
+    bool ended_in_close; /* it ended while the channel was closing */
+    bool is_refused;     /* it began in a delivery that `refuses_starts` */
+};
+
 /* How far the current attempt has got, which decides whether the call may run again.
  * It is cleared and copied as a whole, so zero must mean "not yet". */
 struct rpcrt__attempt {
-    uint32_t out_sent;       /* bytes of the call's `out` that are written */
+    uint8_t *reply; /* a single reply, as it arrives; in the call's `arena` */
+    uint32_t reply_size;
+    uint32_t reply_received;
+    uint32_t out_sent;       /* bytes of the use's `out` that are written */
     uint32_t retry_after_ms; /* from Retry-After, or 0 */
     bool written;            /* at least partly written to the connection */
     bool is_held; /* its protocol or link holds it back: see hold_reason() */
@@ -119,19 +175,14 @@ struct rpcrt_call {
     struct rpcrt_channel *channel;
     struct rpcrt__idnode by_id; /* in connection->calls once written */
     const struct rpcrt_method *method;
-    const struct rpcrt_method
-        *cancelled_stream; /* the method of a stream that this unary use
-                              cancelled, or NULL */
     struct rpcrt__connection *connection;
-    uint8_t *reply;
-    uint32_t reply_size;
-    uint32_t reply_received;
     size_t reply_size_max;
+    struct rpcrt__call_use use;
+    struct rpcrt__attempt attempt;
 
     /* The next request may point into the result, so that is discarded only
      * when the request has been packed, into an arena of its own. */
     struct rpcrt__arena arena; /* holds the result */
-    ProtobufCMessage *reply_message;
     /* A request that fails may be sent again. So the reply or stream message that the
      * program took last moves here, until it takes a newer one. */
     struct rpcrt__arena previous;
@@ -140,8 +191,6 @@ struct rpcrt_call {
     struct rpcrt__arena *request_arena;
     struct rpcrt__arena request_arenas[2];
 
-    enum rpcrt__call_state state;
-    enum rpcrt_origin origin;
     struct rpcrt__list live; /* in channel->calls */
     /* in channel->waiting, connection->sending or a delivery's list */
     struct rpcrt__list queue;
@@ -151,70 +200,38 @@ struct rpcrt_call {
                                          thread waits instead */
     void *done_arg;
 
-    atomic_int blocked;     /* an enum rpcrt__blocked */
-    unsigned n_intercepted; /* interceptors that have begun and not yet ended */
-    atomic_bool ended;   /* the last use has ended, so `result` and `origin` are
-                            valid */
+    enum rpcrt__call_state state;
+    atomic_int blocked; /* an enum rpcrt__blocked */
+    /* The last use has ended, so `result` and `use.origin` are valid. */
+    atomic_bool ended;
     atomic_bool misused; /* some thread has misused this call (misuse.h) */
     atomic_bool started_twice;
+    atomic_bool cancelled;   /* cancelled before its launch, or by a signal
+                              handler */
+    atomic_bool lends_text;  /* the program has ever asked for a text in here */
+    bool lends_reply;        /* it has taken the reply in `arena` */
+    bool has_reply_metadata; /* reply metadata or details may be set, and need a
+                                reset */
+    bool streaming;          /* this use is a stream, and `stream` is set up */
     /* A thread that has yet to launch the call, polls for it, or waits in its
      * stream; or 0. */
     atomic_uintptr_t waiter;
-    atomic_bool cancelled; /* cancelled before its launch, or by a signal
-                              handler */
-    struct rpcrt__attempt attempt;
-    bool has_reply_metadata; /* reply metadata or details may be set, and need a
-                                reset */
-    bool lacks_key;          /* its idempotency key awaits the kernel's seed */
-    bool may_have_run;
-    bool had_slots; /* the previous use's slots are still to be discarded */
-    uint8_t
-        refusal; /* the code of the running interceptor's rpcrt_call_refuse() */
-    bool may_hold; /* may wait for others to be sent with (hold.h) */
-    enum rpcrt__use_kind kind;
-    bool streaming; /* this use is a stream, and `stream` is set up */
-    bool is_child;  /* this use is attached to `parent` */
-    enum rpcrt_code parent_code; /* how `parent` was cancelled, or OK */
-    bool has_span;
-    bool ended_in_close; /* the last use ended while the channel was closing */
-    bool is_refused; /* this use began in a delivery that `refuses_starts` */
-    bool traced;
-    bool trace_carried; /* the runtime put the trace entries in `metadata` */
-    bool call_id_inherited; /* "call-id" in `metadata` came from the parent */
-    enum rpcrt__wait wait;
-    bool retires_replies; /* see rpcrt__call_retire_reply() */
     /* Being freed, so it must not start again. Another thread sets this, so keep it
-     * out of the word above, whose flags gcc reads with one load. */
-    _Alignas(8) bool freeing;
-    bool lends_reply;       /* the program has taken the reply in `arena` */
-    atomic_bool lends_text; /* it has ever asked for `result.text` or `peer` */
-    bool is_watch;          /* a connection's health check (health.h) */
-    uint32_t timeout_ms;
-    uint64_t started_ns; /* launch time; 0 before the launch */
-    uint64_t ended_ns;
-    uint64_t deadline_ns;
+     * apart from the flags above, which gcc may read with one load. */
+    bool freeing;
+    bool is_watch; /* a connection's health check (health.h) */
 
-    uint8_t *out; /* the encoded metadata, then the packed request */
-    struct rpcrt__share *out_share; /* holds `out`, or is NULL; no reference */
-    uint32_t out_size;
-    uint32_t out_metadata_size;
-    uint16_t n_out_metadata;
     uint16_t method_id;
     uint64_t method_session; /* the session in which `method_id` is valid; 0 for
                                 none */
-    uint64_t endpoint; /* number of the endpoint last used; 0 for none yet */
-    uint64_t peer_endpoint; /* number of the endpoint whose address is in
+    uint64_t peer_endpoint;  /* number of the endpoint whose address is in
                                 `peer` */
-    uint64_t avoid; /* number of an endpoint to use only as a last resort */
-    struct rpcrt__tie tie; /* to its parent */
+    struct rpcrt__tie tie;   /* to its parent */
 
     /* NULL if the call is in no queue, or is a stream */
     _Atomic(struct rpcrt_queue *) completion_queue;
-    struct rpcrt__slot *slots;
-    struct rpcrt__metadata metadata; /* request metadata; on the heap, so it
-                                        outlives a use */
+    struct rpcrt__call_settings settings;
     struct rpcrt__error result;
-    const char *note; /* a warning to append to the result's message, or NULL */
 
     uint64_t attached_ns; /* when the attempt got its connection; only kept for
                              `eject_timeout_ms` */
@@ -238,14 +255,9 @@ struct rpcrt_call {
     /* The queue that reports this stream's events, or NULL. Written under the
      * channel's lock. */
     _Atomic(struct rpcrt_queue *) stream_queue;
-    void *tag;
-    rpcrt_done_fn *on_ready; /* for rpcrt_queue_dispatch_for(), or NULL */
-    void *ready_arg;
 
     struct rpcrt__child child;
-    struct rpcrt_trace trace; /* the trace context that the program set */
-    char *trace_state;
-    struct rpcrt_trace span; /* this use's own span, if `has_span` */
+    struct rpcrt_trace span; /* this use's own span, if `use.has_span` */
 
     struct rpcrt__poller *poller;
     sem_t over;
@@ -299,16 +311,16 @@ rpcrt__is_stream(const struct rpcrt_call *call)
 static inline bool
 rpcrt__is_opened(const struct rpcrt_call *call)
 {
-    return call->kind == RPCRT__USE_OPENED;
+    return call->use.kind == RPCRT__USE_OPENED;
 }
 
 /* Return true if a launched call waits for a server that can't be reached. [locked] */
 static inline bool
 rpcrt__waits_for_ready(const struct rpcrt_call *call)
 {
-    return call->wait == RPCRT__WAIT_AS_CONFIGURED
+    return call->settings.wait == RPCRT__WAIT_AS_CONFIGURED
                ? call->config != NULL && call->config->wait_for_ready
-               : call->wait == RPCRT__WAIT_YES;
+               : call->settings.wait == RPCRT__WAIT_YES;
 }
 
 /* Return true if the server's handler may have run in the attempt that is
@@ -319,7 +331,7 @@ rpcrt__call_may_run(const struct rpcrt_call *call, enum rpcrt_origin origin)
     return !call->attempt.refused &&
            (origin == RPCRT_ORIGIN_HANDLER ||
             (call->attempt.written &&
-             call->attempt.out_sent == call->out_size));
+             call->attempt.out_sent == call->use.out_size));
 }
 
 /* Save a warning to append to the result's message, whatever the result is.
@@ -371,7 +383,7 @@ void rpcrt__call_deliver(struct rpcrt_call *call,
  * running on another thread. [locked] */
 bool rpcrt__call_in_delivery(const struct rpcrt_call *call);
 
-/* Encode the metadata and pack `request` into `call->out`. `request` is NULL if
+/* Encode the metadata and pack `request` into `call->use.out`. `request` is NULL if
  * the client streams. An error is returned, and also stored as the call's
  * result. */
 enum rpcrt_code rpcrt__call_serialize(struct rpcrt_call *call,

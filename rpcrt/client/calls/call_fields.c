@@ -39,8 +39,8 @@ rpcrt_call_new(struct rpcrt_channel *channel, uint32_t timeout_ms,
     }
     rpcrt__channel_ref(channel);
     call->channel = channel;
-    call->timeout_ms = timeout_ms;
-    call->retires_replies = rpcrt__heap_is_checked;
+    call->settings.timeout_ms = timeout_ms;
+    call->settings.retires_replies = rpcrt__heap_is_checked;
     rpcrt__list_init(&call->live);
     rpcrt__list_init(&call->queue);
     rpcrt__list_init(&call->running_node);
@@ -48,7 +48,7 @@ rpcrt_call_new(struct rpcrt_channel *channel, uint32_t timeout_ms,
     rpcrt__list_init(&call->event_node);
     rpcrt__child_init(&call->child);
     rpcrt__attempts_init(&call->attempts);
-    rpcrt__metadata_init(&call->metadata, NULL);
+    rpcrt__metadata_init(&call->settings.metadata, NULL);
     rpcrt__arena_init(&call->arena, channel->options.arena_size_max);
     call->arena.frugal = true;
     rpcrt__arena_init(&call->previous, call->arena.size_max);
@@ -131,7 +131,7 @@ destroy(struct rpcrt_call *call)
     if (call->lends_reply || call->has_reply_metadata) {
         rpcrt__arena_salvage(lent, &call->arena);
     }
-    if (call->slots != NULL) {
+    if (call->use.slots != NULL) {
         rpcrt__arena_salvage(lent, call->request_arena);
     }
     if (call->kept != NULL) {
@@ -140,8 +140,8 @@ destroy(struct rpcrt_call *call)
     rpcrt__arena_fini(&call->arena);
     rpcrt__arena_fini(&call->request_arenas[0]);
     rpcrt__arena_fini(&call->request_arenas[1]);
-    rpcrt__metadata_fini(&call->metadata);
-    rpcrt__free(call->trace_state);
+    rpcrt__metadata_fini(&call->settings.metadata);
+    rpcrt__free(call->settings.trace_state);
     (void)sem_destroy(&call->over);
     rpcrt__channel_unref(call->channel);
     leave_remains(call);
@@ -221,7 +221,7 @@ rpcrt_call_free(struct rpcrt_call *call)
 void
 rpcrt_call_set_timeout(struct rpcrt_call *call, uint32_t timeout_ms)
 {
-    call->timeout_ms = timeout_ms;
+    call->settings.timeout_ms = timeout_ms;
 }
 
 void
@@ -235,13 +235,13 @@ rpcrt_call_set_parent(struct rpcrt_call *call, struct rpcrt_ctx *parent)
 void
 rpcrt_call_set_tag(struct rpcrt_call *call, void *tag)
 {
-    call->tag = tag;
+    call->settings.tag = tag;
 }
 
 void *
 rpcrt_call_tag(const struct rpcrt_call *call)
 {
-    return call->tag;
+    return call->settings.tag;
 }
 
 void
@@ -252,7 +252,7 @@ rpcrt_call_set_wait_for_ready(struct rpcrt_call *call, bool wait)
     }
     /* The channel's threads read it while the last stream is still open. */
     pthread_mutex_lock(&call->channel->lock);
-    call->wait = wait ? RPCRT__WAIT_YES : RPCRT__WAIT_NO;
+    call->settings.wait = wait ? RPCRT__WAIT_YES : RPCRT__WAIT_NO;
     pthread_mutex_unlock(&call->channel->lock);
 }
 
@@ -262,13 +262,13 @@ rpcrt_call_set_metadata(struct rpcrt_call *call, const char *key,
 {
     struct rpcrt__error error;
     enum rpcrt_code code =
-        rpcrt__metadata_set(&call->metadata, key, value, size,
+        rpcrt__metadata_set(&call->settings.metadata, key, value, size,
                             call->channel->options.metadata_size_max, &error);
 
     if (code == RPCRT_OK && strcmp(key, "call-id") == 0) {
-        call->call_id_inherited = false;
+        call->settings.call_id_inherited = false;
     } else if (code == RPCRT_OK && strcmp(key, "traceparent") == 0) {
-        call->trace_carried = false;
+        call->settings.trace_carried = false;
     }
     return code == RPCRT_OK ? code : rpcrt__last_error_set(&error);
 }
@@ -286,7 +286,7 @@ rpcrt_call_add_metadata(struct rpcrt_call *call, const char *key,
 {
     struct rpcrt__error error;
     enum rpcrt_code code =
-        rpcrt__metadata_add(&call->metadata, key, value, size,
+        rpcrt__metadata_add(&call->settings.metadata, key, value, size,
                             call->channel->options.metadata_size_max, &error);
 
     return code == RPCRT_OK ? code : rpcrt__last_error_set(&error);
@@ -300,20 +300,20 @@ unpack_reply(struct rpcrt_call *call)
     const ProtobufCMessageDescriptor *type = call->method->reply;
     struct rpcrt__error error;
     enum rpcrt_code code = rpcrt__unpack_reply(
-        type, call->reply, call->reply_size, &call->arena,
-        call->channel->options.replace_zeros, &call->reply_message, &error);
+        type, call->attempt.reply, call->attempt.reply_size, &call->arena,
+        call->channel->options.replace_zeros, &call->use.reply_message, &error);
 
     if (code != RPCRT_OK) {
-        call->origin = RPCRT_ORIGIN_LOCAL;
+        call->use.origin = RPCRT_ORIGIN_LOCAL;
         return rpcrt__error_set(&call->result, RPCRT_INTERNAL,
                                 "%s: reply can't be read: %s",
                                 call->method->path, error.text);
     }
-    if (call->reply_message == NULL) {
-        call->origin = RPCRT_ORIGIN_LOCAL;
+    if (call->use.reply_message == NULL) {
+        call->use.origin = RPCRT_ORIGIN_LOCAL;
         return rpcrt__error_set(
             &call->result,
-            rpcrt__arena_error(&call->arena, call->reply_size, &error),
+            rpcrt__arena_error(&call->arena, call->attempt.reply_size, &error),
             "%s: %s", call->method->path, error.text);
     }
     return RPCRT_OK;
@@ -322,7 +322,7 @@ unpack_reply(struct rpcrt_call *call)
 enum rpcrt_code
 rpcrt__call_unpack(struct rpcrt_call *call)
 {
-    return call->result.code == RPCRT_OK && call->reply_message == NULL
+    return call->result.code == RPCRT_OK && call->use.reply_message == NULL
                ? unpack_reply(call)
                : call->result.code;
 }
@@ -335,7 +335,7 @@ rpcrt__call_take(struct rpcrt_call *call, const ProtobufCMessage **ret_reply)
     }
     if (!call->lends_reply) {
         call->lends_reply = true;
-        if (call->retires_replies) {
+        if (call->settings.retires_replies) {
             rpcrt__call_retire_reply(call);
         }
         if (call->streaming) {
@@ -345,7 +345,7 @@ rpcrt__call_take(struct rpcrt_call *call, const ProtobufCMessage **ret_reply)
         rpcrt__arena_reset(&call->previous);
     }
     if (ret_reply != NULL) {
-        *ret_reply = call->reply_message;
+        *ret_reply = call->use.reply_message;
     }
     return RPCRT_OK;
 }
@@ -403,14 +403,14 @@ enum rpcrt_origin
 rpcrt_call_origin(const struct rpcrt_call *call)
 {
     return has_ended(call) && rpcrt__misuse_text(call) == NULL
-               ? call->origin
+               ? call->use.origin
                : RPCRT_ORIGIN_LOCAL;
 }
 
 bool
 rpcrt_call_may_have_run(const struct rpcrt_call *call)
 {
-    return has_ended(call) ? call->may_have_run : call->method != NULL;
+    return has_ended(call) ? call->use.may_have_run : call->method != NULL;
 }
 
 const void *
@@ -578,8 +578,8 @@ rpcrt_call_each_trailer(const struct rpcrt_call *call, rpcrt_metadata_fn *fn,
 const char *
 rpcrt_call_peer(const struct rpcrt_call *call)
 {
-    return call->endpoint != 0 ? lend_text(call, call->peer)
-                               : call->channel->address;
+    return call->use.endpoint != 0 ? lend_text(call, call->peer)
+                                   : call->channel->address;
 }
 
 /* The name is missing if the server has left the channel's list meanwhile. */
@@ -600,7 +600,7 @@ rpcrt__span_set_peer(struct rpcrt_span *span, const struct rpcrt_call *call)
     for (size_t i = 0; i < channel->n_endpoints; i++) {
         const struct rpcrt__endpoint *endpoint = channel->endpoints[i];
 
-        if (endpoint->number == call->endpoint &&
+        if (endpoint->number == call->use.endpoint &&
             endpoint->server_name != NULL) {
             (void)snprintf(span->peer_name, sizeof span->peer_name, "%s",
                            endpoint->server_name);
@@ -624,7 +624,8 @@ rpcrt_call_duration_us(const struct rpcrt_call *call)
         return 0;
     }
     pthread_mutex_lock(&call->channel->lock);
-    end_ns = has_ended(call) ? call->ended_ns : rpcrt__now_ns();
+    end_ns = has_ended(call) ? call->use.ended_ns : rpcrt__now_ns();
     pthread_mutex_unlock(&call->channel->lock);
-    return call->started_ns != 0 ? (end_ns - call->started_ns) / 1000 : 0;
+    return call->use.started_ns != 0 ? (end_ns - call->use.started_ns) / 1000
+                                     : 0;
 }

@@ -126,12 +126,12 @@ rpcrt__call_hold(struct rpcrt_call *call)
     struct rpcrt_channel *channel = call->channel;
 
     RPCRT__HOLDS(&channel->lock);
-    if (call->state != RPCRT__CALL_SENDING || call->out_size > HELD_SIZE_MAX ||
-        channel->needs_assign) {
+    if (call->state != RPCRT__CALL_SENDING ||
+        call->use.out_size > HELD_SIZE_MAX || channel->needs_assign) {
         return false;
     }
     if (!is_held_by(channel, &this_thread)) {
-        add_channel(channel, call->started_ns);
+        add_channel(channel, call->use.started_ns);
     }
     rpcrt__held_set(send_own_calls);
     return true;

@@ -97,14 +97,14 @@ rpcrt_call_refuse(struct rpcrt_call *call, enum rpcrt_code code,
     va_start(args, format);
     rpcrt__error_format(&call->result, format, args);
     va_end(args);
-    call->refusal = (uint8_t)code;
+    call->use.refusal = (uint8_t)code;
     return code;
 }
 
 void *
 rpcrt_call_slot(struct rpcrt_call *call, const void *key, size_t size)
 {
-    return rpcrt__slots_get(&call->slots, call->request_arena, key, size);
+    return rpcrt__slots_get(&call->use.slots, call->request_arena, key, size);
 }
 
 void
@@ -112,30 +112,31 @@ rpcrt__call_begin_chain(struct rpcrt_call *call)
 {
     const struct rpcrt__client_chain *chain = &call->channel->chain;
 
-    while (call->n_intercepted < chain->n_items) {
+    while (call->use.n_intercepted < chain->n_items) {
         const struct rpcrt_client_interceptor *item =
-            &chain->items[call->n_intercepted];
+            &chain->items[call->use.n_intercepted];
 
-        call->refusal = RPCRT_OK;
+        call->use.refusal = RPCRT_OK;
         call->result.code =
             item->begin == NULL
                 ? RPCRT_OK
                 : item->begin(item->arg, call, call->method->path);
         if (call->result.code == RPCRT_OK) {
-            call->result.code = (enum rpcrt_code)call->refusal;
+            call->result.code = (enum rpcrt_code)call->use.refusal;
         }
         if ((unsigned)call->result.code > RPCRT_UNAUTHENTICATED) {
             (void)rpcrt__error_set(
                 &call->result, RPCRT_INTERNAL,
                 "%s: an interceptor returned %d, which is not a status code",
                 call->method->path, (int)call->result.code);
-        } else if (call->result.code != RPCRT_OK && call->refusal == RPCRT_OK) {
+        } else if (call->result.code != RPCRT_OK &&
+                   call->use.refusal == RPCRT_OK) {
             call->result.text[0] = '\0'; /* it is the previous use's */
         }
         if (call->result.code != RPCRT_OK) {
             return;
         }
-        call->n_intercepted++;
+        call->use.n_intercepted++;
     }
 }
 
@@ -161,9 +162,9 @@ rpcrt__call_show_message(struct rpcrt_call *call,
 void
 rpcrt__call_end_chain(struct rpcrt_call *call)
 {
-    while (call->n_intercepted > 0) {
+    while (call->use.n_intercepted > 0) {
         const struct rpcrt_client_interceptor *item =
-            &call->channel->chain.items[--call->n_intercepted];
+            &call->channel->chain.items[--call->use.n_intercepted];
 
         if (item->end != NULL) {
             item->end(item->arg, call, call->method->path);

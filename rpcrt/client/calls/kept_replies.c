@@ -77,7 +77,7 @@ keep(struct rpcrt__kept_replies *kept, struct rpcrt__arena *arena)
 void
 rpcrt_test_keep_replies(struct rpcrt_call *call, bool keeps)
 {
-    call->retires_replies = keeps;
+    call->settings.retires_replies = keeps;
     if (keeps && !rpcrt__heap_is_checked && call->kept == NULL) {
         call->kept = rpcrt__calloc(1, sizeof *call->kept);
     }

@@ -60,7 +60,7 @@ rpcrt__misuse_cancelled_stream(struct rpcrt_call *call)
     return rpcrt__misuse(call,
                          "%s: the stream was cancelled because its call was "
                          "reused for %s: use a separate call for that",
-                         call->cancelled_stream->path, call->method->path);
+                         call->use.cancelled_stream->path, call->method->path);
 }
 
 void
@@ -81,7 +81,8 @@ rpcrt_call_is_of(struct rpcrt_call *call, const struct rpcrt_method *method)
      * next function reports that error instead. */
     if (used == method || used == NULL ||
         rpcrt_is_same_type(used->reply, method->reply) ||
-        call->cancelled_stream == method || atomic_load(&call->started_twice) ||
+        call->use.cancelled_stream == method ||
+        atomic_load(&call->started_twice) ||
         strcmp(used->path, method->path) == 0) {
         return true;
     }
@@ -269,7 +270,7 @@ rpcrt__misuse_check(struct rpcrt_call *call, bool opened)
                             opened ? "opened" : "started");
         return false;
     }
-    if (opened && call->cancelled_stream != NULL) {
+    if (opened && call->use.cancelled_stream != NULL) {
         (void)rpcrt__misuse_cancelled_stream(call);
         return false;
     }

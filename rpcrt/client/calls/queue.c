@@ -552,8 +552,8 @@ rpcrt_queue_wait_all(struct rpcrt_queue *queue, int timeout_ms)
 void
 rpcrt_call_on_ready(struct rpcrt_call *call, rpcrt_done_fn *fn, void *arg)
 {
-    call->on_ready = fn;
-    call->ready_arg = arg;
+    call->settings.on_ready = fn;
+    call->settings.ready_arg = arg;
 }
 
 /* Signal the descriptor again if calls are left, for edge-triggered polling. If
@@ -579,8 +579,9 @@ rpcrt_queue_dispatch_for(struct rpcrt_queue *queue, uint32_t budget_ms)
     struct rpcrt_call *call;
 
     atomic_fetch_add(&queue->refs, 1); /* a callback may free the queue */
-    while ((call = rpcrt_queue_next(queue)) != NULL && call->on_ready != NULL) {
-        call->on_ready(call, call->ready_arg);
+    while ((call = rpcrt_queue_next(queue)) != NULL &&
+           call->settings.on_ready != NULL) {
+        call->settings.on_ready(call, call->settings.ready_arg);
         if (rpcrt__now_ns() >= end_ns) {
             call = NULL;
             break;

@@ -30,12 +30,12 @@ rpcrt_call_set_trace(struct rpcrt_call *call, const struct rpcrt_trace *trace)
         }
         (void)rpcrt__tracestate_truncate(state, strlen(state));
     }
-    rpcrt__free(call->trace_state);
-    call->trace_state = state;
-    call->traced = trace != NULL;
+    rpcrt__free(call->settings.trace_state);
+    call->settings.trace_state = state;
+    call->settings.traced = trace != NULL;
     if (trace != NULL) {
-        call->trace = *trace;
-        call->trace.state = state;
+        call->settings.trace = *trace;
+        call->settings.trace.state = state;
     }
     return RPCRT_OK;
 }
@@ -45,8 +45,8 @@ static bool
 trace_of(const struct rpcrt_call *call, struct rpcrt__parent *parent,
          struct rpcrt_trace *ret_trace)
 {
-    if (call->traced) {
-        *ret_trace = call->trace;
+    if (call->settings.traced) {
+        *ret_trace = call->settings.trace;
         return true;
     }
     return parent != NULL && rpcrt_ctx_trace(rpcrt__ctx_of(parent), ret_trace);
@@ -57,11 +57,12 @@ trace_of(const struct rpcrt_call *call, struct rpcrt__parent *parent,
 static const char *
 keep_state(struct rpcrt_call *call, const char *state)
 {
-    if (call->trace_state == NULL || strcmp(call->trace_state, state) != 0) {
-        rpcrt__free(call->trace_state);
-        call->trace_state = rpcrt__strdup(state);
+    if (call->settings.trace_state == NULL ||
+        strcmp(call->settings.trace_state, state) != 0) {
+        rpcrt__free(call->settings.trace_state);
+        call->settings.trace_state = rpcrt__strdup(state);
     }
-    return call->trace_state;
+    return call->settings.trace_state;
 }
 
 bool
@@ -71,7 +72,7 @@ rpcrt_call_trace(const struct rpcrt_call *call, struct rpcrt_trace *ret_trace)
         rpcrt__forked ? NULL : rpcrt__tie_lock(&call->tie);
     bool found = trace_of(call, parent, ret_trace);
 
-    if (found && !call->traced && ret_trace->state != NULL) {
+    if (found && !call->settings.traced && ret_trace->state != NULL) {
         ret_trace->state =
             keep_state((struct rpcrt_call *)(uintptr_t)call, ret_trace->state);
     }
@@ -83,16 +84,16 @@ void
 rpcrt_call_set_span(struct rpcrt_call *call, const struct rpcrt_trace *trace)
 {
     call->span = *trace;
-    call->has_span = true;
+    call->use.has_span = true;
 }
 
 bool
 rpcrt_call_span(const struct rpcrt_call *call, struct rpcrt_trace *ret_trace)
 {
-    if (call->has_span) {
+    if (call->use.has_span) {
         *ret_trace = call->span;
     }
-    return call->has_span;
+    return call->use.has_span;
 }
 
 /* Get the trace context to send: the call's own span, or else the trace that it
@@ -101,7 +102,7 @@ static bool
 find_trace(struct rpcrt_call *call, struct rpcrt__parent *parent,
            struct rpcrt_trace *ret_trace)
 {
-    if (!call->has_span) {
+    if (!call->use.has_span) {
         return trace_of(call, parent, ret_trace);
     }
     *ret_trace = call->span;
@@ -115,9 +116,9 @@ find_trace(struct rpcrt_call *call, struct rpcrt__parent *parent,
 static enum rpcrt_code
 set_text(struct rpcrt_call *call, const char *key, const char *value)
 {
-    return rpcrt__metadata_set(&call->metadata, key, value, strlen(value),
-                               call->channel->options.metadata_size_max,
-                               &call->result);
+    return rpcrt__metadata_set(
+        &call->settings.metadata, key, value, strlen(value),
+        call->channel->options.metadata_size_max, &call->result);
 }
 
 static enum rpcrt_code
@@ -127,16 +128,17 @@ add_trace(struct rpcrt_call *call, struct rpcrt__parent *parent)
     struct rpcrt_trace trace;
     enum rpcrt_code code;
 
-    if (call->trace_carried) {
-        rpcrt__metadata_remove(&call->metadata, parent_key);
-        rpcrt__metadata_remove(&call->metadata, state_key);
-        call->trace_carried = false;
+    if (call->settings.trace_carried) {
+        rpcrt__metadata_remove(&call->settings.metadata, parent_key);
+        rpcrt__metadata_remove(&call->settings.metadata, state_key);
+        call->settings.trace_carried = false;
     }
     /* Add nothing if there is no trace, as in most calls. Keep a "traceparent"
      * that the program set, unless the call has its own span. */
     if (!find_trace(call, parent, &trace) ||
-        (!call->has_span &&
-         rpcrt__metadata_get(&call->metadata, parent_key, NULL) != NULL)) {
+        (!call->use.has_span &&
+         rpcrt__metadata_get(&call->settings.metadata, parent_key, NULL) !=
+             NULL)) {
         return RPCRT_OK;
     }
     rpcrt_trace_format(&trace, text);
@@ -144,7 +146,7 @@ add_trace(struct rpcrt_call *call, struct rpcrt__parent *parent)
     if (code == RPCRT_OK && trace.state != NULL) {
         code = set_text(call, state_key, trace.state);
     }
-    call->trace_carried = true;
+    call->settings.trace_carried = true;
     return code;
 }
 
@@ -153,15 +155,15 @@ add_trace(struct rpcrt_call *call, struct rpcrt__parent *parent)
 static enum rpcrt_code
 add_call_id(struct rpcrt_call *call, struct rpcrt__parent *parent)
 {
-    if (call->call_id_inherited) {
-        rpcrt__metadata_remove(&call->metadata, id_key);
-        call->call_id_inherited = false;
+    if (call->settings.call_id_inherited) {
+        rpcrt__metadata_remove(&call->settings.metadata, id_key);
+        call->settings.call_id_inherited = false;
     }
     if (parent == NULL ||
-        rpcrt__metadata_get(&call->metadata, id_key, NULL) != NULL) {
+        rpcrt__metadata_get(&call->settings.metadata, id_key, NULL) != NULL) {
         return RPCRT_OK;
     }
-    call->call_id_inherited =
+    call->settings.call_id_inherited =
         set_text(call, id_key, parent->call_id(parent)) == RPCRT_OK;
     return call->result.code;
 }
@@ -183,8 +185,9 @@ add_context(struct rpcrt_call *call)
 void
 rpcrt__call_note(struct rpcrt_call *call, const char *text)
 {
-    if (call->note == NULL) {
-        call->note = rpcrt__arena_copy(call->request_arena, text, strlen(text));
+    if (call->use.note == NULL) {
+        call->use.note =
+            rpcrt__arena_copy(call->request_arena, text, strlen(text));
     }
 }
 
@@ -195,25 +198,25 @@ take_note(void *arg, const ProtobufCFieldDescriptor *field, const char *text)
     rpcrt__call_note(arg, text);
 }
 
-/* Allocate `call->out` and pack the request on the slow path, after the
+/* Allocate `call->use.out` and pack the request on the slow path, after the
  * one-pass packer has given up. Leaves space for the metadata in front.
  * `request` may be NULL. An error is also stored as the call's result. */
 static enum rpcrt_code
 pack_slowly(struct rpcrt_call *call, const ProtobufCMessage *request,
             size_t *ret_size)
 {
-    size_t metadata_size = call->metadata.encoded_size;
+    size_t metadata_size = call->settings.metadata.encoded_size;
     struct rpcrt__error why = {.code = RPCRT_OK};
 
     if (request == NULL) {
-        call->out = rpcrt__arena_alloc(call->request_arena, metadata_size);
+        call->use.out = rpcrt__arena_alloc(call->request_arena, metadata_size);
     } else if (rpcrt__plain_check(call->method->request, request, "request",
                                   &rpcrt__no_dead_stack, take_note, call,
                                   &why) == RPCRT_OK) {
-        call->out = rpcrt__pack_measured(request, metadata_size,
-                                         call->request_arena, ret_size);
+        call->use.out = rpcrt__pack_measured(request, metadata_size,
+                                             call->request_arena, ret_size);
     }
-    if (call->out != NULL) {
+    if (call->use.out != NULL) {
         return RPCRT_OK;
     }
     if (why.code == RPCRT_OK) {
@@ -229,29 +232,32 @@ rpcrt__call_serialize(struct rpcrt_call *call, const ProtobufCMessage *request)
     size_t metadata_size;
     size_t size = 0;
 
-    if ((rpcrt__is_tied(&call->tie) || call->call_id_inherited ||
-         call->traced || call->has_span || call->trace_carried) &&
+    if ((rpcrt__is_tied(&call->tie) || call->settings.call_id_inherited ||
+         call->settings.traced || call->use.has_span ||
+         call->settings.trace_carried) &&
         !add_context(call)) {
         return call->result.code;
     }
-    metadata_size = call->metadata.encoded_size;
-    call->out =
+    metadata_size = call->settings.metadata.encoded_size;
+    call->use.out =
         rpcrt__asan_rejects(request)
             ? NULL
             : rpcrt__pack(call->method->request, request, &rpcrt__no_dead_stack,
                           metadata_size, call->request_arena, &size);
-    if (call->out == NULL && pack_slowly(call, request, &size) != RPCRT_OK) {
+    if (call->use.out == NULL &&
+        pack_slowly(call, request, &size) != RPCRT_OK) {
         return call->result.code;
     }
     if (metadata_size > 0) {
-        rpcrt__metadata_encode(&call->metadata, call->out);
+        rpcrt__metadata_encode(&call->settings.metadata, call->use.out);
     }
     if (size >= RPCRT__SHARE_MIN) {
-        rpcrt__arena_share(call->request_arena, call->out);
+        rpcrt__arena_share(call->request_arena, call->use.out);
     }
-    call->out_share = call->request_arena->share;
-    call->out_size = (uint32_t)(metadata_size + size);
-    call->out_metadata_size = (uint32_t)metadata_size;
-    call->n_out_metadata = rpcrt__metadata_n_encoded(&call->metadata);
+    call->use.out_share = call->request_arena->share;
+    call->use.out_size = (uint32_t)(metadata_size + size);
+    call->use.out_metadata_size = (uint32_t)metadata_size;
+    call->use.n_out_metadata =
+        rpcrt__metadata_n_encoded(&call->settings.metadata);
     return RPCRT_OK;
 }

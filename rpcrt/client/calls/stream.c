@@ -218,7 +218,7 @@ rpcrt__call_stream_end(struct rpcrt_call *call)
 
     rpcrt__replay_release(call);
     rpcrt__outflow_fini(&stream->out);
-    if (call->origin == RPCRT_ORIGIN_LOCAL) {
+    if (call->use.origin == RPCRT_ORIGIN_LOCAL) {
         rpcrt__inflow_fini(&stream->in);
     }
     stream->writable_due = true;
@@ -249,7 +249,7 @@ check_kind(struct rpcrt_call *call, bool (*fits)(const struct rpcrt_call *call),
         (void)rpcrt__misuse(
             call, "the call is still in use for %s: finish that first",
             call->method->path);
-    } else if (call->cancelled_stream != NULL) {
+    } else if (call->use.cancelled_stream != NULL) {
         (void)rpcrt__misuse_cancelled_stream(call);
     } else if (call->method == NULL || !rpcrt__is_opened(call)) {
         (void)rpcrt__misuse(call, "no stream is open: call x_open() before %s",
@@ -496,7 +496,7 @@ unpack(struct rpcrt_call *call, struct rpcrt__piece *piece,
         (void)rpcrt__arena_error(arena, size, ret_error);
         return NULL;
     }
-    if (call->retires_replies) {
+    if (call->settings.retires_replies) {
         rpcrt__call_retire_reply(call);
     }
     rpcrt__arena_reset(&call->previous);
@@ -518,7 +518,7 @@ fail_to_read(struct rpcrt_call *call, const struct rpcrt__error *error)
     rpcrt__inflow_fini(&call->stream->in);
     pthread_mutex_unlock(&channel->lock);
     if (call->result.code == RPCRT_OK) {
-        call->origin = RPCRT_ORIGIN_LOCAL;
+        call->use.origin = RPCRT_ORIGIN_LOCAL;
         (void)rpcrt__error_set(&call->result, error->code, "%s: %s",
                                call->method->path, error->text);
     }

@@ -205,13 +205,13 @@ static inline bool
 rpcrt__connection_set_aside_if_late(struct rpcrt__connection *connection,
                                     struct rpcrt_call *call, uint64_t *now_ns)
 {
-    if (call->attempt.written || call->deadline_ns == RPCRT__NEVER) {
+    if (call->attempt.written || call->use.deadline_ns == RPCRT__NEVER) {
         return false;
     }
     if (*now_ns == 0) {
         *now_ns = rpcrt__now_ns();
     }
-    if (call->deadline_ns > *now_ns) {
+    if (call->use.deadline_ns > *now_ns) {
         return false;
     }
     rpcrt__list_remove(&call->queue);

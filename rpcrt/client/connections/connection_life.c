@@ -310,7 +310,7 @@ fail_written(struct rpcrt__connection *connection, struct rpcrt_call *call,
 {
     /* Until the link is down, its thread may still send a call that it holds. */
     bool unsent = call->attempt.is_held && connection->is_down;
-    bool whole = call->attempt.out_sent == call->out_size && !unsent;
+    bool whole = call->attempt.out_sent == call->use.out_size && !unsent;
 
     call->attempt.refused = call->attempt.unsent = unsent;
     rpcrt__call_fail(call, RPCRT_UNAVAILABLE, RPCRT_ORIGIN_TRANSPORT, delivery,

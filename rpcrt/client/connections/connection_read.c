@@ -110,7 +110,7 @@ is_whole(const struct rpcrt_call *call)
     return rpcrt__receives_stream(call)
                ? call->stream->in.partial == NULL
                : call->attempt.reply_open &&
-                     call->reply_received == call->reply_size;
+                     call->attempt.reply_received == call->attempt.reply_size;
 }
 
 /* Allocate memory for the reply that begins with `data`. If the reply is too
@@ -131,9 +131,9 @@ open_reply(struct rpcrt_call *call, const struct rpcrt__data *data,
                          call->method->path, size, size_max);
         return false;
     }
-    call->reply = rpcrt__alloc_incoming(&call->arena, call->method->reply, size,
-                                        data->bytes, data->size);
-    if (call->reply == NULL) {
+    call->attempt.reply = rpcrt__alloc_incoming(
+        &call->arena, call->method->reply, size, data->bytes, data->size);
+    if (call->attempt.reply == NULL) {
         rpcrt__call_fail(call, rpcrt__arena_error(&call->arena, size, &why),
                          RPCRT_ORIGIN_LOCAL, delivery, "%s: %s",
                          call->method->path, why.text);
@@ -141,8 +141,8 @@ open_reply(struct rpcrt_call *call, const struct rpcrt__data *data,
     }
     rpcrt__call_accepted(call);
     call->attempt.reply_open = true;
-    call->reply_size = size;
-    call->reply_received = 0;
+    call->attempt.reply_size = size;
+    call->attempt.reply_received = 0;
     return true;
 }
 
@@ -185,9 +185,9 @@ unpack_whole(struct rpcrt_call *call, const struct rpcrt__data *data)
         data->message_size != data->size || call->done == NULL) {
         return false;
     }
-    call->reply_message = rpcrt__try_unpack(call->method->reply, data->bytes,
-                                            data->size, &call->arena);
-    return call->reply_message != NULL;
+    call->use.reply_message = rpcrt__try_unpack(
+        call->method->reply, data->bytes, data->size, &call->arena);
+    return call->use.reply_message != NULL;
 }
 
 /* Handle data for a call with a single reply. Returns an error only for a
@@ -217,21 +217,21 @@ on_reply_data(struct rpcrt__connection *connection, struct rpcrt_call *call,
         }
     }
     if (!call->attempt.reply_open ||
-        data->size > call->reply_size - call->reply_received) {
+        data->size > call->attempt.reply_size - call->attempt.reply_received) {
         return rpcrt__error_set(ret_error, RPCRT_INTERNAL,
                                 "protocol: reply is longer than announced");
     }
-    rpcrt__bulk_copy(call->reply + call->reply_received, data->bytes,
-                     data->size);
-    call->reply_received += data->size;
+    rpcrt__bulk_copy(call->attempt.reply + call->attempt.reply_received,
+                     data->bytes, data->size);
+    call->attempt.reply_received += data->size;
     if (data->ends) {
-        if (call->reply_received < call->reply_size) {
+        if (call->attempt.reply_received < call->attempt.reply_size) {
             return rpcrt__error_set(ret_error, RPCRT_INTERNAL,
                                     "protocol: reply is shorter than "
                                     "announced");
         }
-        end(connection, call, RPCRT_OK, RPCRT_ORIGIN_HANDLER, call->reply_size,
-            delivery);
+        end(connection, call, RPCRT_OK, RPCRT_ORIGIN_HANDLER,
+            call->attempt.reply_size, delivery);
     } else if (!call->attempt.has_message && is_whole(call)) {
         call->attempt.has_message = true;
         connection->protocol->on_whole_reply(connection, call);
@@ -389,8 +389,9 @@ rpcrt__call_on_status(struct rpcrt_call *call,
     call->attempt.maybe_refused = status->maybe_refused;
     call->attempt.retry_after_ms = status->retry_after_ms;
     end(call->connection, call, code, origin,
-        code == RPCRT_OK && !rpcrt__receives_stream(call) ? call->reply_size
-                                                          : 0,
+        code == RPCRT_OK && !rpcrt__receives_stream(call)
+            ? call->attempt.reply_size
+            : 0,
         delivery);
     return RPCRT_OK;
 }

@@ -60,7 +60,7 @@ schedule_next(struct rpcrt_call *call, const struct rpcrt_call *failed)
         return true; /* keep the timer for the call's own transparent retry */
     }
     rpcrt__list_remove(&call->attempts.due);
-    if (!may_start(call) || due_ns >= call->deadline_ns) {
+    if (!may_start(call) || due_ns >= call->use.deadline_ns) {
         return false;
     }
     rpcrt__attempts_schedule(call, RPCRT__NEXT_HEDGE, due_ns);
@@ -98,10 +98,11 @@ rpcrt__hedge_end(struct rpcrt_call *call)
                              &delivery, "another attempt was faster");
         }
         call->attempts.may_have_run =
-            call->attempts.may_have_run || other->may_have_run;
+            call->attempts.may_have_run || other->use.may_have_run;
     }
     /* Count the hedges only now: one can be sent after its primary has ended. */
-    call->may_have_run = call->may_have_run || call->attempts.may_have_run;
+    call->use.may_have_run =
+        call->use.may_have_run || call->attempts.may_have_run;
     rpcrt__channel_flush_and_unlock(call->channel, &delivery);
 }
 
@@ -118,16 +119,14 @@ adopt(struct rpcrt_call *call, struct rpcrt_call *other,
         call->attempts.may_have_run =
             call->attempts.may_have_run ||
             rpcrt__call_may_run(call, RPCRT_ORIGIN_LOCAL);
-        call->origin = RPCRT_ORIGIN_LOCAL; /* so that the endpoint isn't
+        call->use.origin = RPCRT_ORIGIN_LOCAL; /* so that the endpoint isn't
                                               blamed */
         rpcrt__connection_remove(call->connection, call, true);
     }
     rpcrt__list_remove(&call->queue);
     rpcrt__list_remove(&call->attempts.due);
     rpcrt__arena_join(&call->arena, &other->arena);
-    call->reply = other->reply;
-    call->reply_size = other->reply_size;
-    call->reply_message = other->reply_message;
+    call->use.reply_message = other->use.reply_message;
     call->details = other->details;
     call->details_size = other->details_size;
     call->has_reply_metadata = true;
@@ -136,11 +135,11 @@ adopt(struct rpcrt_call *call, struct rpcrt_call *other,
     call->reply_metadata = other->reply_metadata;
     call->reply_metadata.arena = &call->arena;
     call->result = other->result;
-    call->endpoint = other->endpoint;
+    call->use.endpoint = other->use.endpoint;
     memcpy(call->peer, other->peer, sizeof call->peer);
     call->peer_endpoint = other->peer_endpoint;
     call->attempt = other->attempt;
-    rpcrt__call_end_now(call, code, other->origin, delivery);
+    rpcrt__call_end_now(call, code, other->use.origin, delivery);
 }
 
 /* Return true if any attempt of the call is running or scheduled. [locked] */
@@ -179,7 +178,7 @@ on_done(struct rpcrt_call *other, void *arg)
     pthread_mutex_lock(&channel->lock);
     rpcrt__list_remove(&other->attempts.hedge);
     call = other->attempts.primary;
-    if (call != NULL && other->may_have_run) {
+    if (call != NULL && other->use.may_have_run) {
         call->attempts.may_have_run = true;
     }
     if (call != NULL && call->state != RPCRT__CALL_IDLE) {
@@ -189,7 +188,7 @@ on_done(struct rpcrt_call *other, void *arg)
             if (!is_alive(call)) {
                 adopt(call, other, &delivery);
             }
-        } else if (other->origin != RPCRT_ORIGIN_LOCAL || !is_alive(call)) {
+        } else if (other->use.origin != RPCRT_ORIGIN_LOCAL || !is_alive(call)) {
             adopt(call, other, &delivery);
         }
     }
@@ -211,18 +210,18 @@ make(struct rpcrt_call *call)
         return NULL;
     }
     other->method = call->method;
-    other->wait =
+    other->settings.wait =
         rpcrt__waits_for_ready(call) ? RPCRT__WAIT_YES : RPCRT__WAIT_NO;
     other->reply_size_max = call->reply_size_max;
-    other->deadline_ns = call->deadline_ns;
-    other->avoid = call->endpoint;
-    other->out = call->out;
-    other->out_share = call->out_share;
-    other->out_size = call->out_size;
-    other->out_metadata_size = call->out_metadata_size;
-    other->n_out_metadata = call->n_out_metadata;
+    other->use.deadline_ns = call->use.deadline_ns;
+    other->use.avoid = call->use.endpoint;
+    other->use.out = call->use.out;
+    other->use.out_share = call->use.out_share;
+    other->use.out_size = call->use.out_size;
+    other->use.out_metadata_size = call->use.out_metadata_size;
+    other->use.n_out_metadata = call->use.n_out_metadata;
     other->attempts.n = call->attempts.n;
-    other->started_ns = call->started_ns;
+    other->use.started_ns = call->use.started_ns;
     other->attempts.key_ns = call->attempts.key_ns;
     other->attempts.key_size = call->attempts.key_size;
     memcpy(other->attempts.extra, call->attempts.extra,

@@ -46,8 +46,9 @@ entry_fits(const struct rpcrt_call *call, size_t size)
                           : call->channel->options.metadata_size_max;
 
     return attempts->extra_size + size <= sizeof attempts->extra &&
-           call->out_metadata_size + attempts->extra_size + size <= size_max &&
-           call->n_out_metadata + attempts->n_extra <
+           call->use.out_metadata_size + attempts->extra_size + size <=
+               size_max &&
+           call->use.n_out_metadata + attempts->n_extra <
                RPCRT_METADATA_ENTRIES_MAX;
 }
 
@@ -64,7 +65,7 @@ add(struct rpcrt_call *call, const char *key, const char *value)
     size_t size = 4 + key_size + value_size;
     uint8_t *at = attempts->extra + attempts->extra_size;
 
-    if (rpcrt__metadata_get(&owner->metadata, key, NULL) != NULL ||
+    if (rpcrt__metadata_get(&owner->settings.metadata, key, NULL) != NULL ||
         !entry_fits(call, size)) {
         return false;
     }
@@ -86,8 +87,8 @@ generate_key(struct rpcrt_call *call)
     struct rpcrt__error why;
     char key[33];
 
-    call->lacks_key = number == EAGAIN;
-    if (call->lacks_key) {
+    call->use.lacks_key = number == EAGAIN;
+    if (call->use.lacks_key) {
         return;
     }
     if (number != 0) {
@@ -119,8 +120,8 @@ begin_extra(struct rpcrt_call *call)
         return;
     }
     call->attempts.key_ns = rpcrt__boot_ns();
-    if (rpcrt__metadata_get(&call->metadata, RPCRT_IDEMPOTENCY_KEY, NULL) ==
-        NULL) {
+    if (rpcrt__metadata_get(&call->settings.metadata, RPCRT_IDEMPOTENCY_KEY,
+                            NULL) == NULL) {
         generate_key(call);
     }
 }
@@ -161,8 +162,8 @@ rpcrt__attempts_stamp(struct rpcrt_call *call, uint64_t latest)
     }
     /* An age that the program has set is that of an earlier call, which the stamp
      * doesn't cover. It marks the attempt as a retry, and the server checks both. */
-    return rpcrt__metadata_get(&call->metadata, RPCRT_FIRST_ATTEMPT, NULL) !=
-                   NULL
+    return rpcrt__metadata_get(&call->settings.metadata, RPCRT_FIRST_ATTEMPT,
+                               NULL) != NULL
                ? RPCRT__STAMPED
                : RPCRT__STAMPED | RPCRT__RETRY;
 }
@@ -178,15 +179,15 @@ static bool
 is_harmless(const struct rpcrt_call *call, enum rpcrt_origin origin)
 {
     const struct rpcrt__attempts *attempts = &call->attempts;
-    size_t size = (size_t)call->out_metadata_size + attempts->key_size;
-    size_t n = (size_t)call->n_out_metadata + (attempts->key_size > 0);
+    size_t size = (size_t)call->use.out_metadata_size + attempts->key_size;
+    size_t n = (size_t)call->use.n_out_metadata + (attempts->key_size > 0);
 
     if (rpcrt__method_repeats(call->method) ||
         !(attempts->may_have_run || rpcrt__call_may_run(call, origin))) {
         return true;
     }
-    if (rpcrt__metadata_get(&call->metadata, RPCRT_FIRST_ATTEMPT, NULL) ==
-        NULL) {
+    if (rpcrt__metadata_get(&call->settings.metadata, RPCRT_FIRST_ATTEMPT,
+                            NULL) == NULL) {
         size += 4 + strlen(RPCRT_FIRST_ATTEMPT) + AGE_DIGITS;
         n++;
     }
@@ -258,7 +259,7 @@ apply_config(struct rpcrt_call *call)
 {
     const struct rpcrt__config *config = call->channel->config;
     const struct rpcrt__config_method *method;
-    uint32_t size = call->out_size - call->out_metadata_size;
+    uint32_t size = call->use.out_size - call->use.out_metadata_size;
 
     if (config != NULL && !call->configured) {
         call->config = rpcrt__config_find(config, call->method->path);
@@ -278,8 +279,8 @@ apply_config(struct rpcrt_call *call)
         uint64_t end_ns =
             rpcrt__deadline_ns(rpcrt__now_ns(), method->timeout_ms);
 
-        call->deadline_ns =
-            end_ns < call->deadline_ns ? end_ns : call->deadline_ns;
+        call->use.deadline_ns =
+            end_ns < call->use.deadline_ns ? end_ns : call->use.deadline_ns;
     }
     if (method->has_reply_max &&
         method->reply_size_max < call->reply_size_max) {
@@ -328,9 +329,10 @@ rpcrt__attempts_launched(struct rpcrt_call *call)
     if (rpcrt__hedge_is_on(call) && call->state != RPCRT__CALL_IDLE) {
         check_hedging(call->channel);
         call->attempts.earliest_ns = 0;
-        rpcrt__attempts_schedule(
-            call, RPCRT__NEXT_HEDGE,
-            call->started_ns + call->attempts.policy->hedging_ms * RPCRT__MS);
+        rpcrt__attempts_schedule(call, RPCRT__NEXT_HEDGE,
+                                 call->use.started_ns +
+                                     call->attempts.policy->hedging_ms *
+                                         RPCRT__MS);
     }
 }
 
@@ -347,7 +349,7 @@ static void
 retry_key(struct rpcrt_call *call, struct rpcrt__delivery *delivery)
 {
     generate_key(call);
-    if (call->lacks_key) {
+    if (call->use.lacks_key) {
         rpcrt__attempts_await_key(call);
     } else if (call->result.code != RPCRT_OK) {
         rpcrt__call_end(call, call->result.code, RPCRT_ORIGIN_LOCAL, delivery);
@@ -393,14 +395,13 @@ rpcrt__attempts_forget(struct rpcrt_call *call, enum rpcrt_code code,
     }
     if (call->connection != NULL) {
         call->result.code = code;
-        call->origin = origin;
+        call->use.origin = origin;
         rpcrt__connection_remove(call->connection, call, false);
     }
     rpcrt__list_remove(&call->queue);
-    call->avoid = call->endpoint;
+    call->use.avoid = call->use.endpoint;
     call->state = RPCRT__CALL_WAITING;
     rpcrt__attempt_clear(&call->attempt);
-    call->reply = NULL;
     call->details = NULL;
     call->details_size = 0;
     rpcrt__metadata_init(&call->reply_headers, &call->arena);
@@ -480,7 +481,7 @@ retry_with_backoff(struct rpcrt_call *call, enum rpcrt_code code,
     due_ns += rpcrt__attempts_pause_ns(attempts, pushback, ms);
     if (attempts->n >= rpcrt__attempts_max(attempts->policy) ||
         pushback == RPCRT__PUSHBACK_NEVER || !rpcrt__throttle_open(throttle) ||
-        due_ns >= call->deadline_ns || !is_harmless(call, origin)) {
+        due_ns >= call->use.deadline_ns || !is_harmless(call, origin)) {
         return false;
     }
     rpcrt__attempts_forget(call, code, origin);
@@ -539,7 +540,8 @@ rpcrt__attempts_may_fit_later(const struct rpcrt_call *call, bool may_connect)
     for (size_t i = 0; i < channel->n_endpoints; i++) {
         const struct rpcrt__endpoint *endpoint = channel->endpoints[i];
 
-        if (endpoint->number == call->endpoint && endpoint->current == NULL) {
+        if (endpoint->number == call->use.endpoint &&
+            endpoint->current == NULL) {
             return true;
         }
     }
@@ -620,9 +622,9 @@ static bool
 needs_previous_error(const struct rpcrt_call *call)
 {
     return call->attempts.text != NULL &&
-           (call->origin == RPCRT_ORIGIN_LOCAL ||
+           (call->use.origin == RPCRT_ORIGIN_LOCAL ||
             (call->attempts.bound != RPCRT__UNBOUND &&
-             call->origin == RPCRT_ORIGIN_RUNTIME &&
+             call->use.origin == RPCRT_ORIGIN_RUNTIME &&
              call->result.code == RPCRT_FAILED_PRECONDITION));
 }
 
@@ -633,7 +635,7 @@ rpcrt__attempts_describe(struct rpcrt_call *call)
     char text[RPCRT_TEXT_SIZE];
 
     RPCRT__HOLDS(&call->channel->lock);
-    call->may_have_run = call->may_have_run || attempts->may_have_run;
+    call->use.may_have_run = call->use.may_have_run || attempts->may_have_run;
     if (attempts->n == 1 || attempts->primary != NULL ||
         call->result.code == RPCRT_OK) {
         return;

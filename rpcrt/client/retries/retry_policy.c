@@ -98,7 +98,7 @@ least_delay_ms(const struct rpcrt_call *call)
     }
     /* Don't let a Retry-After rule out every retry: it may come from a
      * proxy's error page, while the proxy's other servers work. */
-    if (call->started_ns + header_ms * RPCRT__MS >= call->deadline_ns) {
+    if (call->use.started_ns + header_ms * RPCRT__MS >= call->use.deadline_ns) {
         header_ms = 0;
     }
     return info_ms > header_ms ? info_ms : header_ms;

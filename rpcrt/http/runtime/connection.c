@@ -74,28 +74,28 @@ static bool
 start_call(struct http_connection *connection, struct rpcrt_call *call,
            uint64_t *now_ns)
 {
-    uint32_t message_size = call->out_size - call->out_metadata_size;
+    uint32_t message_size = call->use.out_size - call->use.out_metadata_size;
     uint32_t extra_size = call->attempts.n == 1 ? call->attempts.extra_size
                                                 : rpcrt__extra_renew(call);
     const struct rpcrt__client_call request = {
         .method = call->method,
-        .share = call->out_share,
+        .share = call->use.out_share,
         .extra = call->attempts.extra,
         .extra_size = extra_size,
         .polls = rpcrt__poll_claim(&connection->base),
         .open = {.call = ++connection->base.next_call,
                  .timeout_ms =
-                     rpcrt__milliseconds_left(call->deadline_ns, now_ns),
+                     rpcrt__milliseconds_left(call->use.deadline_ns, now_ns),
                  .message_size = message_size,
-                 .metadata_size = call->out_metadata_size,
-                 .n_metadata =
-                     (uint16_t)(call->attempts.n_extra + call->n_out_metadata),
-                 .metadata = call->out,
-                 .data = call->out + call->out_metadata_size,
+                 .metadata_size = call->use.out_metadata_size,
+                 .n_metadata = (uint16_t)(call->attempts.n_extra +
+                                          call->use.n_out_metadata),
+                 .metadata = call->use.out,
+                 .data = call->use.out + call->use.out_metadata_size,
                  .data_size = message_size}};
 
     rpcrt__idmap_add(&connection->base.calls, &call->by_id, request.open.call);
-    call->attempt.out_sent = call->out_size;
+    call->attempt.out_sent = call->use.out_size;
     call->attempt.written = true;
     if (call->streaming) {
         call->stream->out.window = connection->base.stream_window;

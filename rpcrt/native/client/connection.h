@@ -64,7 +64,8 @@ rpcrt__native_connection_of(struct rpcrt__connection *connection)
 static inline uint32_t
 rpcrt__window_missing(const struct rpcrt_call *call)
 {
-    uint64_t needed = (uint64_t)call->reply_size + RPCRT__MESSAGE_COST + 1;
+    uint64_t needed =
+        (uint64_t)call->attempt.reply_size + RPCRT__MESSAGE_COST + 1;
     uint32_t window = call->channel->options.stream_window;
 
     return needed > window ? (uint32_t)(needed - window) : 0;

@@ -110,12 +110,12 @@ put_open(struct rpcrt__native_connection *connection, struct rpcrt_call *call,
     size_t method_size = call->method_session != connection->session
                              ? find_method(connection, call)
                              : 0;
-    uint32_t message_size = call->out_size - call->out_metadata_size;
+    uint32_t message_size = call->use.out_size - call->use.out_metadata_size;
     uint32_t data_size;
     uint32_t extra_size = call->attempts.n == 1 ? call->attempts.extra_size
                                                 : rpcrt__extra_renew(call);
     bool streams = rpcrt__sends_stream(call);
-    uint32_t metadata_size = extra_size + call->out_metadata_size;
+    uint32_t metadata_size = extra_size + call->use.out_metadata_size;
     uint8_t stamp_flags =
         connection->has_stamps && rpcrt__method_needs_key(call->method)
             ? rpcrt__attempts_stamp(call, connection->stamp)
@@ -129,7 +129,7 @@ put_open(struct rpcrt__native_connection *connection, struct rpcrt_call *call,
         .message_size = message_size,
         .metadata_size = metadata_size,
         .n_metadata =
-            (uint16_t)(call->attempts.n_extra + call->n_out_metadata)};
+            (uint16_t)(call->attempts.n_extra + call->use.n_out_metadata)};
 
     if (!rpcrt__fit((size_t)(end - at), fixed, message_size, &data_size)) {
         return NULL;
@@ -140,7 +140,7 @@ put_open(struct rpcrt__native_connection *connection, struct rpcrt_call *call,
     if (call->method_id < RPCRT_METHODS_PER_SESSION_MAX - 1) {
         call->method_session = connection->session;
     }
-    open.timeout_ms = rpcrt__milliseconds_left(call->deadline_ns, now_ns);
+    open.timeout_ms = rpcrt__milliseconds_left(call->use.deadline_ns, now_ns);
     rpcrt__idmap_add(&connection->base.calls, &call->by_id,
                      ++connection->base.next_call);
     at = rpcrt__put_frame(
@@ -151,9 +151,9 @@ put_open(struct rpcrt__native_connection *connection, struct rpcrt_call *call,
         memcpy(at, call->attempts.extra, extra_size);
         at += extra_size;
     }
-    call->attempt.out_sent = call->out_metadata_size + data_size;
-    rpcrt__put_payload(at, call->out, call->attempt.out_sent, call->out_share,
-                       gaps);
+    call->attempt.out_sent = call->use.out_metadata_size + data_size;
+    rpcrt__put_payload(at, call->use.out, call->attempt.out_sent,
+                       call->use.out_share, gaps);
     call->attempt.written = true;
     if (streams) {
         call->stream->allowance =
@@ -174,12 +174,12 @@ put_data(struct rpcrt_call *call, uint8_t *at, const uint8_t *end,
     uint32_t size;
 
     if (!rpcrt__fit((size_t)(end - at), RPCRT__FRAME_SIZE,
-                    call->out_size - call->attempt.out_sent, &size)) {
+                    call->use.out_size - call->attempt.out_sent, &size)) {
         return NULL;
     }
     at = rpcrt__put_frame(at, RPCRT__FRAME_DATA, 0, 0, call->by_id.id, size);
-    rpcrt__put_payload(at, call->out + call->attempt.out_sent, size,
-                       call->out_share, gaps);
+    rpcrt__put_payload(at, call->use.out + call->attempt.out_sent, size,
+                       call->use.out_share, gaps);
     call->attempt.out_sent += size;
     return at + size;
 }
@@ -230,7 +230,7 @@ put_next(struct rpcrt__native_connection *connection, struct rpcrt_call *call,
         at = rpcrt__put_frame(at, RPCRT__FRAME_WINDOW, 0, 0, call->by_id.id, 4);
         return rpcrt__put_u32(at, rpcrt__window_missing(call));
     }
-    return call->attempt.out_sent < call->out_size
+    return call->attempt.out_sent < call->use.out_size
                ? put_data(call, at, end, gaps)
                : put_stream(connection, call, at, end, gaps);
 }
@@ -240,7 +240,7 @@ put_next(struct rpcrt__native_connection *connection, struct rpcrt_call *call,
 static uint64_t
 cost_to_open(const struct rpcrt_call *call)
 {
-    uint64_t cost = (uint64_t)call->out_size - call->out_metadata_size +
+    uint64_t cost = (uint64_t)call->use.out_size - call->use.out_metadata_size +
                     RPCRT__MESSAGE_COST;
 
     return cost > RPCRT__UNASKED_MAX && !call->attempt.written ? cost : 0;
@@ -249,7 +249,7 @@ cost_to_open(const struct rpcrt_call *call)
 static bool
 has_more(const struct rpcrt_call *call)
 {
-    return call->attempt.out_sent < call->out_size ||
+    return call->attempt.out_sent < call->use.out_size ||
            (call->streaming && rpcrt__call_stream_has_output(call));
 }
 
@@ -259,7 +259,7 @@ static size_t
 open_size(const struct rpcrt__native_connection *connection,
           const struct rpcrt_call *call)
 {
-    size_t size = RPCRT__CALL_SIZE + RPCRT__STAMP_SIZE + call->out_size;
+    size_t size = RPCRT__CALL_SIZE + RPCRT__STAMP_SIZE + call->use.out_size;
 
     size +=
         call->attempts.n == 1 ? call->attempts.extra_size : RPCRT__EXTRA_SIZE;
@@ -274,7 +274,7 @@ frames_size(const struct rpcrt__native_connection *connection,
             const struct rpcrt_call *call)
 {
     size_t rest = call->attempt.written
-                      ? call->out_size - call->attempt.out_sent
+                      ? call->use.out_size - call->attempt.out_sent
                       : open_size(connection, call);
 
     rest += call->attempt.window_due ? RPCRT__FRAME_SIZE + 4 : 0;

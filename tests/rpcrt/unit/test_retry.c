@@ -51,7 +51,7 @@ Test(retry, heeds_what_the_server_says)
                                     RPCRT_METADATA_BYTES_MAX, &error),
                 RPCRT_OK);
         }
-        call.deadline_ns = RPCRT__NEVER;
+        call.use.deadline_ns = RPCRT__NEVER;
         call.attempt.retry_after_ms = cases[i].retry_after_ms;
         call.details = NULL;
         if (cases[i].retry_info_ms != UINT64_MAX) {

@@ -54,7 +54,7 @@ expire(void *, struct rpcrt_call *call, const char *method,
        const ProtobufCMessage *, bool)
 {
     if (method == ward_methods[QUICK].path) {
-        call->deadline_ns = rpcrt__now_ns();
+        call->use.deadline_ns = rpcrt__now_ns();
     }
 }
 
