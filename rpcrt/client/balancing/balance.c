@@ -23,7 +23,7 @@ qualifies(const struct rpcrt__endpoint *endpoint, const struct rpcrt_call *call,
     /* A bound retry has only one server to go to, whatever its status. */
     return endpoint->current != NULL &&
            rpcrt__attempts_fit(call, endpoint->current) &&
-           (tier != HEALTHY || call->attempts.bound ||
+           (tier != HEALTHY || call->attempts.bound != RPCRT__UNBOUND ||
             endpoint->current->health.state == RPCRT__HEALTHY) &&
            (tier == ANY || rpcrt__eject_admits(endpoint, now_ns));
 }
@@ -47,12 +47,13 @@ choose(struct rpcrt_channel *channel, const struct rpcrt_call *call,
         if (!qualifies(endpoint, call, tier, now_ns)) {
             continue;
         }
-        if (best == NULL || best->number == call->avoid ||
-            (how == RPCRT_LEAST_IN_FLIGHT && endpoint->number != call->avoid &&
+        if (best == NULL || best->number == call->use.avoid ||
+            (how == RPCRT_LEAST_IN_FLIGHT &&
+             endpoint->number != call->use.avoid &&
              endpoint->n_calls < best->n_calls)) {
             best = endpoint;
         }
-        if (how != RPCRT_LEAST_IN_FLIGHT && best->number != call->avoid) {
+        if (how != RPCRT_LEAST_IN_FLIGHT && best->number != call->use.avoid) {
             break;
         }
     }
@@ -69,7 +70,7 @@ pick(struct rpcrt_channel *channel, const struct rpcrt_call *call)
     struct rpcrt__endpoint *endpoint;
 
     if (channel->n_endpoints != 1 || channel->n_ejected != 0 ||
-        call->attempts.bound) {
+        call->attempts.bound != RPCRT__UNBOUND) {
         return choose(channel, call, HEALTHY);
     }
     endpoint = channel->endpoints[0];
@@ -80,7 +81,7 @@ pick(struct rpcrt_channel *channel, const struct rpcrt_call *call)
 static void
 set_peer(struct rpcrt_call *call, const struct rpcrt__endpoint *endpoint)
 {
-    call->endpoint = endpoint->number;
+    call->use.endpoint = endpoint->number;
     if (call->peer_endpoint != endpoint->number) {
         call->peer_endpoint = endpoint->number;
         memcpy(call->peer, endpoint->address, strlen(endpoint->address) + 1);
@@ -90,25 +91,26 @@ set_peer(struct rpcrt_call *call, const struct rpcrt__endpoint *endpoint)
 static uint32_t
 request_size(const struct rpcrt_call *call)
 {
-    return call->out_size - call->out_metadata_size;
+    return call->use.out_size - call->use.out_metadata_size;
 }
 
-/* Return true if a call's metadata is too large for the frames of a native
- * connection, which only a raised metadata_size_max permits. A retry's own
+/* Return true if a call's metadata is too large for its connection,
+ * which only a raised metadata_size_max permits. A retry's own
  * entries are written later, so assume their largest size. */
 static bool
-overflows_frame(const struct rpcrt__connection *connection,
-                const struct rpcrt_call *call)
+has_too_much_metadata(const struct rpcrt__connection *connection,
+                      const struct rpcrt_call *call)
 {
     size_t extra_size;
 
-    if (call->channel->options.metadata_size_max == RPCRT_METADATA_BYTES_MAX ||
-        connection->transport->call != NULL) {
+    if (call->channel->options.metadata_size_max ==
+        connection->metadata_size_max) {
         return false;
     }
     extra_size =
         call->attempts.n == 1 ? call->attempts.extra_size : RPCRT__EXTRA_SIZE;
-    return call->out_metadata_size + extra_size > RPCRT_METADATA_BYTES_MAX;
+    return call->use.out_metadata_size + extra_size >
+           connection->metadata_size_max;
 }
 
 /* Longer keys are cut, which keeps a reserved prefix. */
@@ -120,7 +122,8 @@ find_refused_key(const struct rpcrt__connection *connection,
                  const struct rpcrt_call *call, char ret_key[KEY_SIZE])
 {
     bool (*refuses)(const char *key) = connection->transport->refuses_key;
-    struct rpcrt__entries entries = {call->out, call->out_metadata_size};
+    struct rpcrt__entries entries = {call->use.out,
+                                     call->use.out_metadata_size};
     struct rpcrt__metadata_entry entry;
 
     while (refuses != NULL && rpcrt__entries_next(&entries, &entry)) {
@@ -171,7 +174,7 @@ attach_or_fail(struct rpcrt__connection *connection, struct rpcrt_call *call,
             "%s: request of %u bytes" RPCRT__SAYS_SERVER_TAKES
             "%u (message_size_max)",
             call->method->path, size, connection->message_size_max);
-    } else if (overflows_frame(connection, call)) {
+    } else if (has_too_much_metadata(connection, call)) {
         set_peer(call, connection->endpoint);
         rpcrt__call_fail(
             call, RPCRT_RESOURCE_EXHAUSTED, RPCRT_ORIGIN_LOCAL, delivery,
@@ -305,12 +308,12 @@ fall_back(struct rpcrt_channel *channel, const struct rpcrt_call *call)
 {
     uint64_t now_ns = rpcrt__now_ns();
     /* Keep half of the call's time for the server that is there. */
-    uint64_t latest_ns = call->started_ns / 2 + call->deadline_ns / 2;
+    uint64_t latest_ns = call->use.started_ns / 2 + call->use.deadline_ns / 2;
     struct rpcrt__endpoint *endpoint;
 
     (void)dial(channel, true, now_ns);
     if (now_ns < latest_ns && expects_better(channel, now_ns)) {
-        if (call->deadline_ns != RPCRT__NEVER) {
+        if (call->use.deadline_ns != RPCRT__NEVER) {
             rpcrt__channel_wake(channel, latest_ns);
         }
         return NULL;
@@ -353,7 +356,7 @@ try_assign(struct rpcrt_channel *channel, struct rpcrt_call *call,
     if (endpoint == NULL && channel->n_unconnected < channel->n_endpoints) {
         endpoint = fall_back(channel, call);
     }
-    if (endpoint == NULL && call->attempts.bound &&
+    if (endpoint == NULL && call->attempts.bound != RPCRT__UNBOUND &&
         !rpcrt__attempts_may_fit_later(call, may_connect_soon(channel))) {
         rpcrt__attempts_fail_bound(call, delivery);
         return true;
@@ -366,11 +369,11 @@ try_assign(struct rpcrt_channel *channel, struct rpcrt_call *call,
     return true;
 }
 
-/* The limit on the total bytes of calls sent with the HELLO. Even a slow link
+/* The limit on the total bytes of calls sent with the greeting. Even a slow link
  * must deliver them before the server stops waiting for that message. */
 #define EARLY_SIZE_MAX (16u << 10)
 
-/* Return true if a call may be sent before the server's HELLO. The call must
+/* Return true if a call may be sent before the server's greeting. The call must
  * have no side effects, so that it can be resent, and no server may have
  * executed it already. Metadata may hold a token, so a call with metadata needs
  * TLS to identify the server. */
@@ -379,9 +382,11 @@ may_send_early(const struct rpcrt_call *call,
                const struct rpcrt__connection *connection)
 {
     return (call->method->flags & RPCRT_METHOD_NO_SIDE_EFFECTS) != 0 &&
-           !rpcrt__sends_stream(call) && !call->attempts.bound &&
-           !call->attempts.may_have_run && !overflows_frame(connection, call) &&
-           (call->n_out_metadata == 0 ||
+           !rpcrt__sends_stream(call) &&
+           call->attempts.bound == RPCRT__UNBOUND &&
+           !call->attempts.may_have_run &&
+           !has_too_much_metadata(connection, call) &&
+           (call->use.n_out_metadata == 0 ||
             rpcrt__address_is_tls(connection->endpoint->address));
 }
 
@@ -397,10 +402,10 @@ rpcrt__channel_assign_early(struct rpcrt__connection *connection)
     }
     RPCRT__EACH(struct rpcrt_call, call, queue, &channel->waiting)
     {
-        if (call->out_size > left || !may_send_early(call, connection)) {
+        if (call->use.out_size > left || !may_send_early(call, connection)) {
             continue;
         }
-        left -= call->out_size;
+        left -= call->use.out_size;
         rpcrt__list_remove(&call->queue);
         if (!attach(connection, call)) {
             rpcrt__list_append(&channel->waiting, &call->queue);
@@ -425,12 +430,12 @@ rpcrt__channel_assign(struct rpcrt_call *call, struct rpcrt__delivery *delivery)
             channel->options.balancing != RPCRT_PICK_FIRST) {
             dial_now(channel);
         }
-    } else if (!call->wait_for_ready && !may_connect_soon(channel)) {
+    } else if (!rpcrt__waits_for_ready(call) && !may_connect_soon(channel)) {
         fail_unassigned(channel, call, delivery);
     } else {
         rpcrt__list_append(&channel->waiting, &call->queue);
         dial_now(channel);
-        if (!call->wait_for_ready && !may_connect_soon(channel)) {
+        if (!rpcrt__waits_for_ready(call) && !may_connect_soon(channel)) {
             /* Dialing failed at once, because no thread could be started. */
             rpcrt__list_remove(&call->queue);
             fail_unassigned(channel, call, delivery);
@@ -510,7 +515,7 @@ rpcrt__channel_fail_waiting(struct rpcrt_channel *channel,
     }
     RPCRT__EACH(struct rpcrt_call, call, queue, &channel->waiting)
     {
-        if (!call->wait_for_ready) {
+        if (!rpcrt__waits_for_ready(call)) {
             fail_unassigned(channel, call, delivery);
         }
     }

@@ -137,7 +137,7 @@ prepare(struct rpcrt_call *call, size_t metadata_size_max)
 
     call->is_watch = true;
     call->method = &watch_method;
-    call->deadline_ns = RPCRT__NEVER;
+    call->use.deadline_ns = RPCRT__NEVER;
     call->reply_size_max = REPLY_SIZE_MAX;
     rpcrt__attempts_reset(&call->attempts);
     rpcrt__arena_reset(&call->arena);
@@ -147,18 +147,20 @@ prepare(struct rpcrt_call *call, size_t metadata_size_max)
         rpcrt__call_add_token(call) != RPCRT_OK ||
         rpcrt_call_set_metadata_text(call, RPCRT__CHANNEL_WATCH, "1") !=
             RPCRT_OK ||
-        call->metadata.encoded_size > metadata_size_max) {
+        call->settings.metadata.encoded_size > metadata_size_max) {
         return false;
     }
-    call->n_out_metadata = rpcrt__metadata_n_encoded(&call->metadata);
-    call->out_metadata_size = (uint32_t)call->metadata.encoded_size;
-    call->out_size = call->out_metadata_size + (uint32_t)size;
-    call->out = rpcrt__arena_alloc(&call->arena, call->out_size + 1);
-    if (call->out == NULL) {
+    call->use.n_out_metadata =
+        rpcrt__metadata_n_encoded(&call->settings.metadata);
+    call->use.out_metadata_size =
+        (uint32_t)call->settings.metadata.encoded_size;
+    call->use.out_size = call->use.out_metadata_size + (uint32_t)size;
+    call->use.out = rpcrt__arena_alloc(&call->arena, call->use.out_size + 1);
+    if (call->use.out == NULL) {
         return false;
     }
-    rpcrt__metadata_encode(&call->metadata, call->out);
-    (void)rpcrt__put_text_field(call->out + call->out_metadata_size,
+    rpcrt__metadata_encode(&call->settings.metadata, call->use.out);
+    (void)rpcrt__put_text_field(call->use.out + call->use.out_metadata_size,
                                 REQUEST_SERVICE, service);
     return rpcrt__call_stream_begin(call);
 }
@@ -169,9 +171,6 @@ start(struct rpcrt__connection *connection, uint64_t now_ns)
 {
     struct rpcrt_channel *channel = connection->channel;
     struct rpcrt__health *health = &connection->health;
-    size_t metadata_size_max = connection->transport->call != NULL
-                                   ? channel->options.metadata_size_max
-                                   : RPCRT_METADATA_BYTES_MAX;
 
     /* An only server gets all calls whatever its status. */
     if (!rpcrt__health_is_on(channel) || channel->n_endpoints < 2 ||
@@ -180,15 +179,14 @@ start(struct rpcrt__connection *connection, uint64_t now_ns)
     }
     health->started_ns = now_ns;
     health->due_ns = RPCRT__NEVER;
-    if (strncmp(connection->endpoint->address, "connect", strlen("connect")) ==
-        0) {
+    if (connection->lacks_watch) {
         rpcrt__warn_once(
             "healthCheckConfig has no effect at Connect addresses");
         return false;
     }
     if ((health->watch == NULL &&
          rpcrt_call_new(channel, 0, &health->watch) != RPCRT_OK) ||
-        !prepare(health->watch, metadata_size_max) ||
+        !prepare(health->watch, connection->metadata_size_max) ||
         !rpcrt__connection_enqueue(connection, health->watch)) {
         rpcrt__health_ended(connection, RPCRT_RESOURCE_EXHAUSTED,
                             RPCRT_ORIGIN_LOCAL);

@@ -1,6 +1,6 @@
 /*
- * The client side of a stream: the functions through which the connection moves
- * frames, and the program's send, receive, close and finish. call.c opens the
+ * The client side of a stream: the functions through which the protocol moves
+ * messages, and the program's send, receive, close and finish. call.c opens the
  * stream.
  */
 #include "client/calls/stream.h"
@@ -120,7 +120,7 @@ rpcrt__call_stream_free(struct rpcrt_call *call, struct rpcrt__arena *lent)
     call->stream = NULL;
 }
 
-/* -- frames ---------------------------------------------------------------- */
+/* -- for the protocol ------------------------------------------------------ */
 
 static bool
 sends(const struct rpcrt_call *call)
@@ -129,7 +129,7 @@ sends(const struct rpcrt_call *call)
 }
 
 bool
-rpcrt__call_stream_has_frames(const struct rpcrt_call *call)
+rpcrt__call_stream_has_output(const struct rpcrt_call *call)
 {
     const struct rpcrt__call_stream *stream = call->stream;
 
@@ -137,43 +137,6 @@ rpcrt__call_stream_has_frames(const struct rpcrt_call *call)
     return rpcrt__inflow_owes(&stream->in) ||
            (sends(call) && !stream->allowance.has_asked &&
             rpcrt__outflow_ready(&stream->out, true));
-}
-
-size_t
-rpcrt__call_stream_frames_size(const struct rpcrt_call *call)
-{
-    /* `queued` includes RPCRT__MESSAGE_COST per message, which covers the frame
-     * headers unless a message needs many frames. */
-    return 2 * (size_t)RPCRT__FRAME_SIZE + 4 + call->stream->out.queued;
-}
-
-uint8_t *
-rpcrt__call_stream_put(struct rpcrt_call *call, uint8_t *at, const uint8_t *end,
-                       struct rpcrt__gaps *gaps)
-{
-    struct rpcrt__call_stream *stream = call->stream;
-    struct rpcrt__allowance *allowance = &call->connection->allowance;
-    size_t cost = rpcrt__outflow_next_cost(&stream->out);
-    size_t writable = rpcrt__outflow_writable(&stream->out);
-    struct rpcrt__piece *piece =
-        stream->out.retain_sent && !rpcrt__list_empty(&stream->out.pieces)
-            ? RPCRT__ELEMENT(stream->out.pieces.next, struct rpcrt__piece, node)
-            : NULL;
-
-    if (rpcrt__inflow_owes(&stream->in)) {
-        return rpcrt__inflow_put_grant(&stream->in, call->by_id.id, at, end);
-    }
-    if (cost > 0 &&
-        !rpcrt__allowance_covers(allowance, &stream->allowance, cost)) {
-        return rpcrt__allowance_ask(&stream->allowance, call->by_id.id, cost,
-                                    at, end);
-    }
-    at = rpcrt__outflow_put(&stream->out, call->by_id.id, true, at, end, gaps);
-    if (at != NULL) {
-        rpcrt__allowance_take(allowance, &stream->allowance, cost);
-    }
-    rpcrt__call_stream_drained(call, piece, writable);
-    return at;
 }
 
 void
@@ -196,7 +159,7 @@ void
 rpcrt__call_stream_schedule(struct rpcrt_call *call)
 {
     if (call->state == RPCRT__CALL_SENT &&
-        rpcrt__call_stream_has_frames(call)) {
+        rpcrt__call_stream_has_output(call)) {
         call->state = RPCRT__CALL_SENDING;
         rpcrt__list_append(&call->connection->sending, &call->queue);
     }
@@ -256,7 +219,7 @@ rpcrt__call_stream_end(struct rpcrt_call *call)
 
     rpcrt__replay_release(call);
     rpcrt__outflow_fini(&stream->out);
-    if (call->origin == RPCRT_ORIGIN_LOCAL) {
+    if (call->use.origin == RPCRT_ORIGIN_LOCAL) {
         rpcrt__inflow_fini(&stream->in);
     }
     stream->writable_due = true;
@@ -287,9 +250,9 @@ check_kind(struct rpcrt_call *call, bool (*fits)(const struct rpcrt_call *call),
         (void)rpcrt__misuse(
             call, "the call is still in use for %s: finish that first",
             call->method->path);
-    } else if (call->cancelled_stream != NULL) {
+    } else if (call->use.cancelled_stream != NULL) {
         (void)rpcrt__misuse_cancelled_stream(call);
-    } else if (call->method == NULL || !call->opened) {
+    } else if (call->method == NULL || !rpcrt__is_opened(call)) {
         (void)rpcrt__misuse(call, "no stream is open: call x_open() before %s",
                             function);
     } else if (call->streaming) {
@@ -534,7 +497,7 @@ unpack(struct rpcrt_call *call, struct rpcrt__piece *piece,
         (void)rpcrt__arena_error(arena, size, ret_error);
         return NULL;
     }
-    if (call->retires_replies) {
+    if (call->settings.retires_replies) {
         rpcrt__call_retire_reply(call);
     }
     rpcrt__arena_reset(&call->previous);
@@ -556,7 +519,7 @@ fail_to_read(struct rpcrt_call *call, const struct rpcrt__error *error)
     rpcrt__inflow_fini(&call->stream->in);
     pthread_mutex_unlock(&channel->lock);
     if (call->result.code == RPCRT_OK) {
-        call->origin = RPCRT_ORIGIN_LOCAL;
+        call->use.origin = RPCRT_ORIGIN_LOCAL;
         (void)rpcrt__error_set(&call->result, error->code, "%s: %s",
                                call->method->path, error->text);
     }
@@ -590,11 +553,12 @@ take(struct rpcrt_call *call)
     }
     piece = rpcrt__inflow_take(&stream->in);
     if (piece != NULL) {
-        rpcrt__inflow_grow(&stream->in, piece->size,
-                           call->connection != NULL
-                               ? call->connection->credits.rtt.round_trip_ns
-                               : 0,
-                           RPCRT__WINDOW_MAX);
+        rpcrt__inflow_grow(
+            &stream->in, piece->size,
+            call->connection != NULL
+                ? call->connection->protocol->round_trip_ns(call->connection)
+                : 0,
+            RPCRT__WINDOW_MAX);
         if (is_readable(call)) {
             rpcrt__queue_report_stream(call);
         }

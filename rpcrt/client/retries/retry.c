@@ -16,7 +16,6 @@
 #include "core/lock.h"
 #include "core/random.h"
 #include "core/seed.h"
-#include "native/wire/native.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <rpcrt/retry.h>
@@ -28,11 +27,12 @@
 
 /* -- per-attempt metadata -------------------------------------------------- */
 
+/* Return true if the call's connection doesn't tell which process serves it. */
 static bool
-is_over_http(const struct rpcrt_call *call)
+lacks_instance(const struct rpcrt_call *call)
 {
     return call->connection != NULL &&
-           call->connection->transport->call != NULL;
+           !call->connection->protocol->names_instance;
 }
 
 /* Return true if another metadata entry of `size` encoded bytes fits both
@@ -41,14 +41,14 @@ static bool
 entry_fits(const struct rpcrt_call *call, size_t size)
 {
     const struct rpcrt__attempts *attempts = &call->attempts;
-    size_t size_max =
-        call->connection != NULL && call->connection->transport->call == NULL
-            ? RPCRT_METADATA_BYTES_MAX
-            : call->channel->options.metadata_size_max;
+    size_t size_max = call->connection != NULL
+                          ? call->connection->metadata_size_max
+                          : call->channel->options.metadata_size_max;
 
     return attempts->extra_size + size <= sizeof attempts->extra &&
-           call->out_metadata_size + attempts->extra_size + size <= size_max &&
-           call->n_out_metadata + attempts->n_extra <
+           call->use.out_metadata_size + attempts->extra_size + size <=
+               size_max &&
+           call->use.n_out_metadata + attempts->n_extra <
                RPCRT_METADATA_ENTRIES_MAX;
 }
 
@@ -65,7 +65,7 @@ add(struct rpcrt_call *call, const char *key, const char *value)
     size_t size = 4 + key_size + value_size;
     uint8_t *at = attempts->extra + attempts->extra_size;
 
-    if (rpcrt__metadata_get(&owner->metadata, key, NULL) != NULL ||
+    if (rpcrt__metadata_get(&owner->settings.metadata, key, NULL) != NULL ||
         !entry_fits(call, size)) {
         return false;
     }
@@ -87,8 +87,8 @@ generate_key(struct rpcrt_call *call)
     struct rpcrt__error why;
     char key[33];
 
-    call->lacks_key = number == EAGAIN;
-    if (call->lacks_key) {
+    call->use.lacks_key = number == EAGAIN;
+    if (call->use.lacks_key) {
         return;
     }
     if (number != 0) {
@@ -120,8 +120,8 @@ begin_extra(struct rpcrt_call *call)
         return;
     }
     call->attempts.key_ns = rpcrt__boot_ns();
-    if (rpcrt__metadata_get(&call->metadata, RPCRT_IDEMPOTENCY_KEY, NULL) ==
-        NULL) {
+    if (rpcrt__metadata_get(&call->settings.metadata, RPCRT_IDEMPOTENCY_KEY,
+                            NULL) == NULL) {
         generate_key(call);
     }
 }
@@ -134,7 +134,7 @@ rpcrt__extra_renew(struct rpcrt_call *call)
 
     attempts->extra_size = attempts->key_size;
     attempts->n_extra = attempts->key_size > 0;
-    if (attempts->bound && is_over_http(call)) {
+    if (attempts->bound != RPCRT__UNBOUND && lacks_instance(call)) {
         /* is_harmless() has checked that this fits. */
         (void)add(call, RPCRT_REPLAY_ONLY, "1");
     }
@@ -154,16 +154,16 @@ rpcrt__extra_renew(struct rpcrt_call *call)
 }
 
 uint8_t
-rpcrt__attempts_stamp(struct rpcrt_call *call)
+rpcrt__attempts_stamp(struct rpcrt_call *call, uint64_t latest)
 {
     if (!call->attempts.may_have_run) {
-        call->attempts.stamp = call->connection->stamp;
+        call->attempts.stamp = latest;
         return RPCRT__STAMPED;
     }
     /* An age that the program has set is that of an earlier call, which the stamp
      * doesn't cover. It marks the attempt as a retry, and the server checks both. */
-    return rpcrt__metadata_get(&call->metadata, RPCRT_FIRST_ATTEMPT, NULL) !=
-                   NULL
+    return rpcrt__metadata_get(&call->settings.metadata, RPCRT_FIRST_ATTEMPT,
+                               NULL) != NULL
                ? RPCRT__STAMPED
                : RPCRT__STAMPED | RPCRT__RETRY;
 }
@@ -179,19 +179,19 @@ static bool
 is_harmless(const struct rpcrt_call *call, enum rpcrt_origin origin)
 {
     const struct rpcrt__attempts *attempts = &call->attempts;
-    size_t size = (size_t)call->out_metadata_size + attempts->key_size;
-    size_t n = (size_t)call->n_out_metadata + (attempts->key_size > 0);
+    size_t size = (size_t)call->use.out_metadata_size + attempts->key_size;
+    size_t n = (size_t)call->use.n_out_metadata + (attempts->key_size > 0);
 
     if (rpcrt__method_repeats(call->method) ||
         !(attempts->may_have_run || rpcrt__call_may_run(call, origin))) {
         return true;
     }
-    if (rpcrt__metadata_get(&call->metadata, RPCRT_FIRST_ATTEMPT, NULL) ==
-        NULL) {
+    if (rpcrt__metadata_get(&call->settings.metadata, RPCRT_FIRST_ATTEMPT,
+                            NULL) == NULL) {
         size += 4 + strlen(RPCRT_FIRST_ATTEMPT) + AGE_DIGITS;
         n++;
     }
-    if (is_over_http(call)) {
+    if (lacks_instance(call)) {
         size += RPCRT__REPLAY_ONLY_SIZE;
         n++;
     }
@@ -217,7 +217,7 @@ rpcrt__attempts_reset(struct rpcrt__attempts *attempts)
     attempts->n_backoffs = 0;
     attempts->n_transparent = 0;
     attempts->may_have_run = false;
-    attempts->bound = false;
+    attempts->bound = RPCRT__UNBOUND;
     attempts->text = NULL;
     attempts->hedged = false;
     attempts->idle = false;
@@ -252,14 +252,14 @@ warn_of_idle_policy(const struct rpcrt_call *call)
     }
 }
 
-/* Apply the service config's timeout, size limits and wait-for-ready setting to
- * this use. Fails the call if its request is too large. */
+/* Apply the service config's timeout and size limits to this use.
+ * Fails the call if its request is too large. */
 static void
 apply_config(struct rpcrt_call *call)
 {
     const struct rpcrt__config *config = call->channel->config;
     const struct rpcrt__config_method *method;
-    uint32_t size = call->out_size - call->out_metadata_size;
+    uint32_t size = call->use.out_size - call->use.out_metadata_size;
 
     if (config != NULL && !call->configured) {
         call->config = rpcrt__config_find(config, call->method->path);
@@ -270,9 +270,6 @@ apply_config(struct rpcrt_call *call)
         }
     }
     method = call->config;
-    if (!call->wait_chosen) {
-        call->wait_for_ready = method != NULL && method->wait_for_ready;
-    }
     call->request_size_max = UINT32_MAX;
     call->reply_size_max = call->channel->options.message_size_max;
     if (method == NULL) {
@@ -282,8 +279,8 @@ apply_config(struct rpcrt_call *call)
         uint64_t end_ns =
             rpcrt__deadline_ns(rpcrt__now_ns(), method->timeout_ms);
 
-        call->deadline_ns =
-            end_ns < call->deadline_ns ? end_ns : call->deadline_ns;
+        call->use.deadline_ns =
+            end_ns < call->use.deadline_ns ? end_ns : call->use.deadline_ns;
     }
     if (method->has_reply_max &&
         method->reply_size_max < call->reply_size_max) {
@@ -332,9 +329,10 @@ rpcrt__attempts_launched(struct rpcrt_call *call)
     if (rpcrt__hedge_is_on(call) && call->state != RPCRT__CALL_IDLE) {
         check_hedging(call->channel);
         call->attempts.earliest_ns = 0;
-        rpcrt__attempts_schedule(
-            call, RPCRT__NEXT_HEDGE,
-            call->started_ns + call->attempts.policy->hedging_ms * RPCRT__MS);
+        rpcrt__attempts_schedule(call, RPCRT__NEXT_HEDGE,
+                                 call->use.started_ns +
+                                     call->attempts.policy->hedging_ms *
+                                         RPCRT__MS);
     }
 }
 
@@ -351,7 +349,7 @@ static void
 retry_key(struct rpcrt_call *call, struct rpcrt__delivery *delivery)
 {
     generate_key(call);
-    if (call->lacks_key) {
+    if (call->use.lacks_key) {
         rpcrt__attempts_await_key(call);
     } else if (call->result.code != RPCRT_OK) {
         rpcrt__call_end(call, call->result.code, RPCRT_ORIGIN_LOCAL, delivery);
@@ -388,23 +386,22 @@ rpcrt__attempts_forget(struct rpcrt_call *call, enum rpcrt_code code,
     call->result.text[0] = '\0';
     if (rpcrt__call_may_run(call, origin)) {
         attempts->may_have_run = true;
-        if (rpcrt__method_needs_key(call->method) && !attempts->bound &&
-            call->connection != NULL) {
-            attempts->bound = true;
-            attempts->bound_over_http = is_over_http(call);
+        if (rpcrt__method_needs_key(call->method) &&
+            attempts->bound == RPCRT__UNBOUND && call->connection != NULL) {
+            attempts->bound = lacks_instance(call) ? RPCRT__BOUND_TO_CONNECTION
+                                                   : RPCRT__BOUND_TO_INSTANCE;
             attempts->instance = call->connection->instance;
         }
     }
     if (call->connection != NULL) {
         call->result.code = code;
-        call->origin = origin;
+        call->use.origin = origin;
         rpcrt__connection_remove(call->connection, call, false);
     }
     rpcrt__list_remove(&call->queue);
-    call->avoid = call->endpoint;
+    call->use.avoid = call->use.endpoint;
     call->state = RPCRT__CALL_WAITING;
     rpcrt__attempt_clear(&call->attempt);
-    call->reply = NULL;
     call->details = NULL;
     call->details_size = 0;
     rpcrt__metadata_init(&call->reply_headers, &call->arena);
@@ -484,7 +481,7 @@ retry_with_backoff(struct rpcrt_call *call, enum rpcrt_code code,
     due_ns += rpcrt__attempts_pause_ns(attempts, pushback, ms);
     if (attempts->n >= rpcrt__attempts_max(attempts->policy) ||
         pushback == RPCRT__PUSHBACK_NEVER || !rpcrt__throttle_open(throttle) ||
-        due_ns >= call->deadline_ns || !is_harmless(call, origin)) {
+        due_ns >= call->use.deadline_ns || !is_harmless(call, origin)) {
         return false;
     }
     rpcrt__attempts_forget(call, code, origin);
@@ -527,7 +524,7 @@ rpcrt__attempts_fit(const struct rpcrt_call *call,
                     const struct rpcrt__connection *connection)
 {
     RPCRT__HOLDS(&call->channel->lock);
-    return !call->attempts.bound ||
+    return call->attempts.bound == RPCRT__UNBOUND ||
            call->attempts.instance == connection->instance;
 }
 
@@ -537,13 +534,14 @@ rpcrt__attempts_may_fit_later(const struct rpcrt_call *call, bool may_connect)
     const struct rpcrt_channel *channel = call->channel;
 
     RPCRT__HOLDS(&channel->lock);
-    if (call->attempts.bound_over_http) {
+    if (call->attempts.bound == RPCRT__BOUND_TO_CONNECTION) {
         return false;
     }
     for (size_t i = 0; i < channel->n_endpoints; i++) {
         const struct rpcrt__endpoint *endpoint = channel->endpoints[i];
 
-        if (endpoint->number == call->endpoint && endpoint->current == NULL) {
+        if (endpoint->number == call->use.endpoint &&
+            endpoint->current == NULL) {
             return true;
         }
     }
@@ -624,8 +622,9 @@ static bool
 needs_previous_error(const struct rpcrt_call *call)
 {
     return call->attempts.text != NULL &&
-           (call->origin == RPCRT_ORIGIN_LOCAL ||
-            (call->attempts.bound && call->origin == RPCRT_ORIGIN_RUNTIME &&
+           (call->use.origin == RPCRT_ORIGIN_LOCAL ||
+            (call->attempts.bound != RPCRT__UNBOUND &&
+             call->use.origin == RPCRT_ORIGIN_RUNTIME &&
              call->result.code == RPCRT_FAILED_PRECONDITION));
 }
 
@@ -636,7 +635,7 @@ rpcrt__attempts_describe(struct rpcrt_call *call)
     char text[RPCRT_TEXT_SIZE];
 
     RPCRT__HOLDS(&call->channel->lock);
-    call->may_have_run = call->may_have_run || attempts->may_have_run;
+    call->use.may_have_run = call->use.may_have_run || attempts->may_have_run;
     if (attempts->n == 1 || attempts->primary != NULL ||
         call->result.code == RPCRT_OK) {
         return;
