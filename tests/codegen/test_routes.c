@@ -48,6 +48,23 @@ Test(routes, a_bad_http_status_is_an_error_at_its_option)
                      "so (rpcrt.v1.http_status) can't be 204 or 205\n");
 }
 
+#define NOT_FOR_EVENTS                                                         \
+    "(rpcrt.v1.server_sent_events) is for methods with one request and a "     \
+    "stream of replies\n"
+
+Test(routes, events_need_a_server_stream_of_messages)
+{
+    generate_with("comments", "-Itests/rpcrt/http/routes bad_events.proto");
+    cr_expect_eq(result.status, 1);
+    cr_expect_str_eq(
+        result.text,
+        "--rpcrt_out: bad_events.proto:10:5: Bad.One: " NOT_FOR_EVENTS
+        "bad_events.proto:13:5: Bad.Both: " NOT_FOR_EVENTS
+        "bad_events.proto:16:5: Bad.Raw: a stream of "
+        "google.api.HttpBody is sent raw, so it can't have "
+        "(rpcrt.v1.server_sent_events)\n");
+}
+
 #define IMPORT_WARNING                                                         \
     "library.proto:41:5: library.Library.Import: warning: route 'POST "        \
     "/v1/books:import': a client stream's body must be a "                     \

@@ -8,7 +8,7 @@
  * it ranks above one with q=0. */
 enum { WEIGHT_REFUSED = -1, WEIGHT_FULL = 1000 };
 
-enum match { MATCH_NONE, MATCH_ANY, MATCH_APPLICATION, MATCH_EXACT };
+enum match { MATCH_NONE, MATCH_ANY, MATCH_GROUP, MATCH_EXACT };
 
 /* The most specific media range so far that covers a type. */
 struct offer {
@@ -58,27 +58,38 @@ take_parameters(const char **rest)
     return weight;
 }
 
+/* Return how closely a media range of `size` bytes names `type`. */
+static enum match
+match_of(const char *type, const char *range, size_t size)
+{
+    size_t group_size = strcspn(type, "/") + 1;
+
+    if (size == strlen(type) && rpcrt__ascii_same_n(range, type, size)) {
+        return MATCH_EXACT;
+    }
+    if (size == group_size + 1 && range[group_size] == '*' &&
+        rpcrt__ascii_same_n(range, type, group_size)) {
+        return MATCH_GROUP;
+    }
+    return size == 3 && memcmp(range, "*/*", 3) == 0 ? MATCH_ANY : MATCH_NONE;
+}
+
 static void
 weigh(struct offer *offer, const char *range, size_t size, int weight)
 {
-    const char *const names[] = {[MATCH_ANY] = "*/*",
-                                 [MATCH_APPLICATION] = "application/*",
-                                 [MATCH_EXACT] = offer->type};
+    enum match match = match_of(offer->type, range, size);
 
-    for (enum match match = MATCH_EXACT; match > offer->match; match--) {
-        if (size == strlen(names[match]) &&
-            rpcrt__ascii_same_n(range, names[match], size)) {
-            offer->match = match;
-            offer->weight = weight;
-        }
+    if (match > offer->match) {
+        offer->match = match;
+        offer->weight = weight;
     }
 }
 
 bool
 http_accept_prefers(const struct http_fields *request, const char *type,
-                    bool is_default)
+                    const char *rival, bool is_default)
 {
-    struct offer json = {.type = "application/json"}, other = {.type = type};
+    struct offer first = {.type = type}, second = {.type = rival};
 
     for (size_t i = 0; i < request->n; i++) {
         if (request->list[i].name_size != 6 ||
@@ -92,16 +103,16 @@ http_accept_prefers(const struct http_fields *request, const char *type,
 
             at = range + size;
             weight = take_parameters(&at);
-            weigh(&json, range, size, weight);
-            weigh(&other, range, size, weight);
+            weigh(&first, range, size, weight);
+            weigh(&second, range, size, weight);
         }
     }
-    if (other.weight != json.weight) {
-        return other.weight > json.weight;
+    if (first.weight != second.weight) {
+        return first.weight > second.weight;
     }
-    if (json.weight > 0 &&
-        (other.match == MATCH_EXACT || json.match == MATCH_EXACT)) {
-        return other.match == MATCH_EXACT;
+    if (second.weight > 0 &&
+        (first.match == MATCH_EXACT || second.match == MATCH_EXACT)) {
+        return first.match == MATCH_EXACT;
     }
     return is_default;
 }

@@ -6,10 +6,10 @@
 
 #include "http/fields.h"
 
-/* Return true if a request prefers `type`, an "application/" type, to JSON. At
- * equal weights, a type that the header names wins, and `type` if it names both.
- * If that doesn't decide, returns `is_default`. */
+/* Return true if a request prefers `type` to `rival`. At equal weights, a type
+ * that the header names wins, and `type` if it names both. If that doesn't
+ * decide, returns `is_default`. */
 bool http_accept_prefers(const struct http_fields *request, const char *type,
-                         bool is_default);
+                         const char *rival, bool is_default);
 
 #endif

@@ -36,6 +36,7 @@ struct http_target {
     struct http_patch patch;
     atomic_bool warned; /* a possible loss of data has been logged */
     bool has_body;
+    bool sends_events; /* (rpcrt.v1.server_sent_events) */
     uint16_t success_status;
     /* The message types of the request body and the response body. Each is NULL
      * if that body isn't a single message. */

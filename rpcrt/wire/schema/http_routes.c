@@ -165,6 +165,43 @@ rpcrt__route_check_status(uint64_t status, bool server_streams)
                : NULL;
 }
 
+bool
+rpcrt__route_sends_events(struct rpcrt__fields method)
+{
+    return rpcrt__fields_number(rpcrt__fields_last(method, METHOD_OPTIONS),
+                                OPTION_SERVER_SENT_EVENTS) != 0;
+}
+
+const char *
+rpcrt__route_check_events(bool client_streams, bool server_streams,
+                          struct rpcrt__json_slice reply)
+{
+    if (client_streams || !server_streams) {
+        return "(rpcrt.v1.server_sent_events) is for methods with one request "
+               "and a stream of replies";
+    }
+    return rpcrt__slice_is(reply, "." RPCRT__HTTP_BODY)
+               ? "a stream of " RPCRT__HTTP_BODY
+                 " is sent raw, so it can't have "
+                 "(rpcrt.v1.server_sent_events)"
+               : NULL;
+}
+
+static const char *
+check_options(struct rpcrt__fields method)
+{
+    bool streams = rpcrt__fields_number(method, METHOD_SERVER_STREAMS) != 0;
+    const char *problem =
+        rpcrt__route_check_status(rpcrt__route_status(method), streams);
+
+    if (problem != NULL || !rpcrt__route_sends_events(method)) {
+        return problem;
+    }
+    return rpcrt__route_check_events(
+        rpcrt__fields_number(method, METHOD_CLIENT_STREAMS) != 0, streams,
+        rpcrt__schema_slice(method, METHOD_REPLY));
+}
+
 static const char *
 check_method(const struct rpcrt__route *route)
 {
@@ -185,9 +222,7 @@ check_method(const struct rpcrt__route *route)
         rpcrt__fields_number(options, OPTION_ONCE) != 0) {
         return "a GET must not change anything, so it can't be (rpcrt.v1.once)";
     }
-    return rpcrt__route_check_status(
-        rpcrt__route_status(route->method),
-        rpcrt__fields_number(route->method, METHOD_SERVER_STREAMS) != 0);
+    return check_options(route->method);
 }
 
 const char *

@@ -10,9 +10,10 @@
 
 #define RPCRT__HTTP_BODY "google.api.HttpBody"
 #define RPCRT__MERGE_PATCH_TYPE "application/merge-patch+json"
+#define RPCRT__EVENT_STREAM_TYPE "text/event-stream"
 
-/* The number of (rpcrt.v1.http_status) in MethodOptions. */
-enum { OPTION_HTTP_STATUS = 58104 };
+/* The numbers of rpcrt's options for routes in MethodOptions. */
+enum { OPTION_HTTP_STATUS = 58104, OPTION_SERVER_SENT_EVENTS = 58105 };
 
 struct rpcrt__route {
     const char *service; /* the service's full name, such as "shop.Shop" */
@@ -46,6 +47,14 @@ rpcrt__route_status_has_body(uint64_t status)
 
 /* Return NULL if a method may declare this status, or a static error message. */
 const char *rpcrt__route_check_status(uint64_t status, bool server_streams);
+
+/* Return true if a MethodDescriptorProto has (rpcrt.v1.server_sent_events). */
+bool rpcrt__route_sends_events(struct rpcrt__fields method);
+
+/* Return NULL if a method may have that option, or a static error message. `reply`
+ * is the reply's full name, with a leading dot. */
+const char *rpcrt__route_check_events(bool client_streams, bool server_streams,
+                                      struct rpcrt__json_slice reply);
 
 /* Return why a client stream's rule isn't served, as a static message. Returns
  * NULL for other methods, and for an upload if `uploads` is set. Call

@@ -328,40 +328,66 @@ put_request_body(struct rpcrt__schema_text *text,
     close_all(text, 1);
 }
 
+#define ABOUT_EVENTS                                                           \
+    "each message is the data of a server-sent event. The last event is "      \
+    "`end`, with the data `[DONE]`, or `error`, with the body of an error. "
+#define ABOUT_LINES                                                            \
+    "With `accept: application/x-ndjson`, each message is one line instead."
+
+/* Describe a stream of messages. OpenAPI 3.1 has no schema for a sequence, so
+ * events get that of one message. */
+static void
+put_stream(struct rpcrt__schema_text *text, const struct body *body,
+           bool has_array)
+{
+    rpcrt__schema_put_text(
+        text, "description",
+        has_array
+            ? "A stream: each element is sent when it is ready. If the call "
+              "fails midway, the last element is a `rest.Error`, and the "
+              "response breaks off without `]`. With "
+              "`accept: " RPCRT__EVENT_STREAM_TYPE
+              "`, " ABOUT_EVENTS ABOUT_LINES
+            : "A stream: " ABOUT_EVENTS ABOUT_LINES);
+    rpcrt__schema_put_object(text, "content");
+    if (has_array) {
+        rpcrt__schema_put_object(text, "application/json");
+        rpcrt__schema_put_object(text, "schema");
+        rpcrt__schema_put_text(text, "type", "array");
+        rpcrt__schema_put_object(text, "items");
+        put_body_schema(text, body);
+        close_all(text, 3);
+    }
+    rpcrt__schema_put_object(text, RPCRT__EVENT_STREAM_TYPE);
+    rpcrt__schema_put_object(text, "schema");
+    put_body_schema(text, body);
+    close_all(text, 3);
+}
+
 static void
 put_reply(struct rpcrt__schema_text *text, const struct rpcrt__route *route)
 {
-    static const char about_streams[] =
-        "A stream: each element is sent when it is ready. If the call fails "
-        "midway, the last element is a `rest.Error`, and the response breaks "
-        "off without `]`. With `accept: application/x-ndjson`, each message is "
-        "one line instead.";
     const struct body body = find_body(
         text->schema, rpcrt__schema_slice(route->method, METHOD_REPLY),
         route->rule.response_body);
-    bool is_array =
-        rpcrt__fields_number(route->method, METHOD_SERVER_STREAMS) != 0 &&
-        !is_raw(&body);
     uint64_t status = rpcrt__route_status(route->method);
-    bool has_body = rpcrt__route_status_has_body(status);
     char digits[12];
 
     (void)snprintf(digits, sizeof digits, "%u", (unsigned)status);
     rpcrt__schema_put_object(text, digits);
-    rpcrt__schema_put_text(text, "description",
-                           is_array   ? about_streams
-                           : has_body ? "The reply"
-                                      : "Success");
-    if (has_body && is_raw(&body)) {
+    if (!rpcrt__route_status_has_body(status)) {
+        rpcrt__schema_put_text(text, "description", "Success");
+    } else if (is_raw(&body)) {
+        rpcrt__schema_put_text(text, "description", "The reply");
         put_raw_content(text, "*/*");
-    } else if (has_body) {
+    } else if (rpcrt__fields_number(route->method, METHOD_SERVER_STREAMS) !=
+               0) {
+        put_stream(text, &body, !rpcrt__route_sends_events(route->method));
+    } else {
+        rpcrt__schema_put_text(text, "description", "The reply");
         open_content(text, "application/json");
-        if (is_array) {
-            rpcrt__schema_put_text(text, "type", "array");
-            rpcrt__schema_put_object(text, "items");
-        }
         put_body_schema(text, &body);
-        close_all(text, is_array ? 4 : 3);
+        close_all(text, 3);
     }
     close_all(text, 1);
 }

@@ -12,6 +12,8 @@
  * come back in x-cookie, and the metadata that x-echo names in x-echo.
  * Warnings go to stderr. x-status is the HTTP status
  * that a handler chooses. With x-apply, it applies the request's mask to its reply.
+ * A stream sleeps for x-sleep-ms before its replies, and for x-linger-ms after them; a drain
+ * ends that. x-flush sends its headers first. KEEPALIVE_MS in the environment sets that option.
  */
 #include <rpcrt/details.h>
 #include <rpcrt/dynamic.h>
@@ -103,6 +105,31 @@ apply_as_asked(struct rpcrt_ctx *ctx, const ProtobufCMessage *request,
 }
 
 static enum rpcrt_code
+sleep_as_asked(struct rpcrt_ctx *ctx, const char *key)
+{
+    int left_ms = (int)number(ctx, key);
+
+    if (left_ms == 0) {
+        return RPCRT_OK;
+    }
+    rpcrt_ctx_end_at_drain(ctx);
+    return rpcrt_ctx_wait_ms(ctx, NULL, NULL, &left_ms);
+}
+
+static enum rpcrt_code
+stream_as_asked(struct rpcrt_ctx *ctx, const ProtobufCMessage *reply)
+{
+    enum rpcrt_code code =
+        number(ctx, "x-flush") != 0 ? rpcrt_ctx_send_headers(ctx) : RPCRT_OK;
+
+    code = code == RPCRT_OK ? sleep_as_asked(ctx, "x-sleep-ms") : code;
+    for (long n = number(ctx, "x-count"); code == RPCRT_OK && n > 0; n--) {
+        code = rpcrt_ctx_reply(ctx, reply);
+    }
+    return code == RPCRT_OK ? sleep_as_asked(ctx, "x-linger-ms") : code;
+}
+
+static enum rpcrt_code
 mirror(const void *table, void *self, struct rpcrt_ctx *ctx,
        const ProtobufCMessage *request, ProtobufCMessage *reply)
 {
@@ -144,9 +171,7 @@ mirror(const void *table, void *self, struct rpcrt_ctx *ctx,
         memcpy(reply, given, method->reply->sizeof_message);
         code = code == RPCRT_OK ? apply_as_asked(ctx, request, reply) : code;
     }
-    for (long n = number(ctx, "x-count"); code == RPCRT_OK && n > 0; n--) {
-        code = rpcrt_ctx_reply(ctx, given);
-    }
+    code = code == RPCRT_OK ? stream_as_asked(ctx, given) : code;
     return number(ctx, "x-fail") != 0 ? fail_as_asked(ctx) : code;
 }
 
@@ -206,7 +231,11 @@ int
 main(int argc, char **argv)
 {
     static rpcrt_glue_fn *glue[METHODS_MAX];
-    static const struct rpcrt_server_options options = {.log = print_warning};
+    const char *keepalive = getenv("KEEPALIVE_MS");
+    const struct rpcrt_server_options options = {
+        .log = print_warning,
+        .keepalive_ms =
+            keepalive != NULL ? (uint32_t)strtoul(keepalive, NULL, 10) : 0};
     static char set[1 << 20];
     FILE *file = argc >= 2 ? fopen(argv[1], "rb") : NULL;
     size_t size = file != NULL ? fread(set, 1, sizeof set, file) : 0;

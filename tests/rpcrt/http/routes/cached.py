@@ -5,63 +5,25 @@ oazapfts generates the client from /openapi.json, and tests/interop/rest/client.
 """
 import contextlib
 import http.client
-import os
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
 from pathlib import Path
 
-from harness import TOP, serve
+from harness import TOP, nginx, serve
 
-CONFIGURATION = """
-daemon off;
-{user}
-pid nginx.pid;
-error_log stderr error;
-events {{}}
-http {{
-    access_log off;
-    client_body_temp_path body;
-    proxy_temp_path proxy;
-    fastcgi_temp_path fastcgi;
-    uwsgi_temp_path uwsgi;
-    scgi_temp_path scgi;
-    proxy_cache_path cache keys_zone=documents:1m;
-    server {{
-        listen 127.0.0.1:{port};
-        proxy_http_version 1.1;
-        proxy_request_buffering off;
-        proxy_cache documents;
-        proxy_cache_key $request_uri;
-        proxy_cache_revalidate on;
-        add_header x-cache $upstream_cache_status always;
-        location /kept/ {{ proxy_pass http://127.0.0.1:{upstream}/; proxy_cache_valid 200 1d; }}
-        location /checked/ {{ proxy_pass http://127.0.0.1:{upstream}/; proxy_cache_valid 200 1s; }}
-    }}
-}}
+CACHE = "proxy_cache_path cache keys_zone=documents:1m;"
+SERVER = """
+proxy_http_version 1.1;
+proxy_request_buffering off;
+proxy_cache documents;
+proxy_cache_key $request_uri;
+proxy_cache_revalidate on;
+add_header x-cache $upstream_cache_status always;
+location /kept/ {{ proxy_pass http://127.0.0.1:{upstream}/; proxy_cache_valid 200 1d; }}
+location /checked/ {{ proxy_pass http://127.0.0.1:{upstream}/; proxy_cache_valid 200 1s; }}
 """
-
-
-@contextlib.contextmanager
-def proxy(folder: Path, upstream: int) -> Iterator[int]:
-    """Run nginx, and yield its port. It takes no port 0, so it inherits a socket, which needs its master process."""
-    program = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
-    assert program, "no nginx: install nginx-light"
-    user = "user root;" if os.getuid() == 0 else ""  # root's workers would change to a user who can't enter `folder`
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        port = listener.getsockname()[1]
-        listener.setblocking(False)
-        (folder / "nginx.conf").write_text(CONFIGURATION.format(user=user, port=port, upstream=upstream))
-        nginx = subprocess.Popen([program, "-e", "stderr", "-p", folder, "-c", "nginx.conf"],
-                                 env={**os.environ, "NGINX": f"{listener.fileno()};"}, pass_fds=[listener.fileno()])
-    try:
-        yield port
-    finally:
-        nginx.terminate()
-        nginx.wait()
 
 
 def build_client(folder: Path, modules: Path, port: int) -> None:
@@ -77,7 +39,8 @@ def build_client(folder: Path, modules: Path, port: int) -> None:
 
 
 def main() -> None:
-    with tempfile.TemporaryDirectory() as name, serve(sys.argv[1]) as upstream, proxy(Path(name), upstream) as port:
+    with (tempfile.TemporaryDirectory() as name, serve(sys.argv[1]) as upstream,
+          nginx(Path(name), CACHE, SERVER.format(upstream=upstream)) as port):
         build_client(Path(name), Path(sys.argv[2], "node_modules").resolve(), port)
         subprocess.run(["node", "client.js", f"http://127.0.0.1:{port}"], cwd=name, check=True, timeout=300)
     print("rest-cached: a generated client uses every method through nginx's cache")
