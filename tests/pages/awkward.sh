@@ -30,7 +30,7 @@ if [ $# -gt 0 ] && [ ! -e "$cache/awkward" ]; then
     protoc -I"$examples" -I"$examples/actors/idl" -I"$examples/etcd_daemon/idl" \
         -I"$(pkg-config --variable=protodir rpcrt)" -I"$(pkg-config --variable=googleapisdir rpcrt)" \
         --include_imports -o "$cache/awkward.binpb" \
-        hello.proto invite.proto jobs.proto documents.proto theatre.proto motd.proto telemetry.proto
+        chat.proto hello.proto invite.proto jobs.proto documents.proto theatre.proto motd.proto telemetry.proto
     build awkward "$(dirname "$0")/awkward.c"
 fi
 # Each page's servers need at most one token: the tutorial's, or one of these.

@@ -4,8 +4,8 @@
 # also what judges a server by what it tells of itself, to $BUILD/interop/schemas. With "protobuf"
 # also protobuf's conformance runner, to $BUILD/interop/protobuf. With "google" also Google's
 # client, to $BUILD/interop/google. With "rest" only a generator of REST clients, to
-# $BUILD/interop/rest.
-#   sh tests/interop/clients/setup.sh [node|schemas|protobuf|google|rest]
+# $BUILD/interop/rest. With "chat" only OpenAI's SDK and a browser's driver, to $BUILD/interop/chat.
+#   sh tests/interop/clients/setup.sh [node|schemas|protobuf|google|rest|chat]
 # Exit code 77: there is no Node.js, or no registry to install from. CI has both, so there it is 2.
 set -eu
 cd "$(dirname "$0")/../../.."
@@ -50,7 +50,7 @@ install() {
         cp "$1/package-lock.json" "$2/node_modules/.installed"
     fi
 }
-[ "$1" = rest ] || install "$here/node" "$out" node
+[ "$1" = rest ] || [ "$1" = chat ] || install "$here/node" "$out" node
 if [ "$1" != node ]; then
     install "$PWD/tests/interop/$1" "$out/$1" tests
 fi
