@@ -109,7 +109,7 @@ Test(routes, replace_connect_paths_in_openapi_only_if_asked_for)
         "Library_Purge post /library.Library/Purge () library.Book "
         "library.Book error\n"
         "Library_Watch post /v1/books:watch () library.Change [library.Book] "
-        "restError\n"
+        "library.Book restError\n"
         "Library_Lend post /v1/books/{name}:lend (name! idempotency-key) "
         "{tags,sequel} library.Book restError\n"
         "Library_Scan put /v1/scan () binary binary restError\n"
