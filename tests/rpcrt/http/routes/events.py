@@ -121,17 +121,20 @@ def check_comments(ask: Ask) -> None:
     assert response.rest() == ""
 
 
-def check_slow_request(port: int) -> None:
-    """No comment begins the response before the request has arrived."""
+def check_slow_request(port: int, last_id: str, status: bytes) -> None:
+    """Neither a comment nor a 204 begins the response before the request has arrived."""
     with socket.create_connection(("127.0.0.1", port), timeout=60) as connection:
-        connection.sendall(b"POST /chat HTTP/1.1\r\nhost: localhost\r\ncontent-length: 2\r\n\r\n{")
+        connection.sendall(f"POST /chat HTTP/1.1\r\nhost: localhost\r\nlast-event-id: {last_id}\r\n"
+                           "content-length: 2\r\n\r\n{".encode())
         with client(port, "--http1.1")("/watch", x_sleep_ms=FOREVER) as clock:
             assert [clock.event(), clock.event()] == [COMMENT, COMMENT]
         connection.settimeout(0)
         try:
             raise AssertionError(connection.recv(100))
         except BlockingIOError:
-            pass
+            connection.settimeout(60)
+        connection.sendall(b"}")
+        assert connection.recv(100).split()[1] == status
 
 
 def check_drain(program: str, schema: str, version: str) -> None:
@@ -169,7 +172,8 @@ def main() -> None:
             check_drain(program, schema, version)
         os.environ["KEEPALIVE_MS"] = "20"
         with serve(program, schema, log=log) as port:
-            check_slow_request(port)
+            check_slow_request(port, "7", b"200")
+            check_slow_request(port, "end", b"204")
             for version in versions:
                 check_comments(client(port, version))
         log.seek(0)
