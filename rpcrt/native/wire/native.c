@@ -39,17 +39,6 @@ rpcrt__put_room(uint8_t *at, uint8_t type, uint64_t call, uint32_t size)
 }
 
 uint8_t *
-rpcrt__put_status(uint8_t *at, const struct rpcrt__status *status)
-{
-    *at++ = status->code;
-    *at++ = status->origin;
-    at = rpcrt__put_u16(at, status->n_metadata);
-    at = rpcrt__put_u32(at, status->text_size);
-    at = rpcrt__put_u32(at, status->metadata_size);
-    return rpcrt__put_u32(at, status->details_size);
-}
-
-uint8_t *
 rpcrt__put_headers(uint8_t *at, const struct rpcrt__headers *headers)
 {
     at = rpcrt__put_u16(at, headers->n_metadata);
@@ -136,20 +125,6 @@ rpcrt__get_status(const struct rpcrt__frame *frame,
     *ret_status = (struct rpcrt__status){
         .call = frame->call, .refused = (frame->flags & RPCRT__REFUSED) != 0};
     rpcrt__read_status(frame->payload, ret_status);
-}
-
-void
-rpcrt__read_status(const uint8_t *at, struct rpcrt__status *ret_status)
-{
-    ret_status->code = at[0];
-    ret_status->origin = at[1];
-    ret_status->n_metadata = rpcrt__get_u16(at + 2);
-    ret_status->text_size = rpcrt__get_u32(at + 4);
-    ret_status->metadata_size = rpcrt__get_u32(at + 8);
-    ret_status->details_size = rpcrt__get_u32(at + 12);
-    ret_status->text = at + RPCRT__STATUS_SIZE;
-    ret_status->metadata = ret_status->text + ret_status->text_size;
-    ret_status->details = ret_status->metadata + ret_status->metadata_size;
 }
 
 void

@@ -10,7 +10,8 @@
 
 #include "core/error.h"
 #include "wire/call.h"
-#include <endian.h>
+#include "wire/little_endian.h"
+#include "wire/status.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -110,66 +111,11 @@ struct rpcrt__hello {
 /* A DATA frame's payload is the size of the whole message, if the message starts in
  * that frame, followed by the message's next bytes. */
 
-/* The size of the fixed part of a STATUS frame's payload. The error message,
- * metadata and details follow that part. */
-#define RPCRT__STATUS_SIZE 16u
+/* A STATUS frame's payload is an encoded status: see wire/status.h. */
 
 /* The size of the fixed part of a HEADERS frame's payload. The metadata follows
  * that part. */
 #define RPCRT__HEADERS_SIZE 4u
-
-/* -- numbers --------------------------------------------------------------- */
-
-static inline uint8_t *
-rpcrt__put_u16(uint8_t *at, uint16_t value)
-{
-    value = htole16(value);
-    memcpy(at, &value, sizeof value);
-    return at + sizeof value;
-}
-
-static inline uint8_t *
-rpcrt__put_u32(uint8_t *at, uint32_t value)
-{
-    value = htole32(value);
-    memcpy(at, &value, sizeof value);
-    return at + sizeof value;
-}
-
-static inline uint8_t *
-rpcrt__put_u64(uint8_t *at, uint64_t value)
-{
-    value = htole64(value);
-    memcpy(at, &value, sizeof value);
-    return at + sizeof value;
-}
-
-static inline uint16_t
-rpcrt__get_u16(const uint8_t *at)
-{
-    uint16_t value;
-
-    memcpy(&value, at, sizeof value);
-    return le16toh(value);
-}
-
-static inline uint32_t
-rpcrt__get_u32(const uint8_t *at)
-{
-    uint32_t value;
-
-    memcpy(&value, at, sizeof value);
-    return le32toh(value);
-}
-
-static inline uint64_t
-rpcrt__get_u64(const uint8_t *at)
-{
-    uint64_t value;
-
-    memcpy(&value, at, sizeof value);
-    return le64toh(value);
-}
 
 /* Return the size of the stamp in a CALL frame with these flags. */
 static inline uint32_t
@@ -198,8 +144,7 @@ rpcrt__put_frame(uint8_t *at, uint8_t type, uint8_t flags, uint16_t aux,
 }
 uint8_t *rpcrt__put_hello(uint8_t *at, const struct rpcrt__hello *hello);
 /* Write the fixed part of a CALL frame's payload and any stamp, and return their
- * end. rpcrt__put_status() and rpcrt__put_headers() also write only the fixed
- * part. */
+ * end. rpcrt__put_headers() also writes only the fixed part. */
 static inline uint8_t *
 rpcrt__put_call_open(uint8_t *at, const struct rpcrt__call_open *open)
 {
@@ -212,7 +157,6 @@ rpcrt__put_call_open(uint8_t *at, const struct rpcrt__call_open *open)
                ? rpcrt__put_u64(at, open->stamp)
                : at;
 }
-uint8_t *rpcrt__put_status(uint8_t *at, const struct rpcrt__status *status);
 uint8_t *rpcrt__put_headers(uint8_t *at, const struct rpcrt__headers *headers);
 
 /* Compute how many of a message's `rest` remaining bytes fit into a frame,
@@ -269,9 +213,6 @@ void rpcrt__get_data(const struct rpcrt__frame *frame,
                      struct rpcrt__data *ret_data);
 void rpcrt__get_status(const struct rpcrt__frame *frame,
                        struct rpcrt__status *ret_status);
-/* Parse a STATUS payload that is stored without its frame header. Doesn't set
- * `call` or `refused`. */
-void rpcrt__read_status(const uint8_t *at, struct rpcrt__status *ret_status);
 void rpcrt__get_headers(const struct rpcrt__frame *frame,
                         struct rpcrt__headers *ret_headers);
 

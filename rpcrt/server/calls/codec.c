@@ -4,7 +4,6 @@
 #include "core/member.h"
 #include "wire/json/resolver.h"
 #include "wire/json/scalar.h"
-#include "native/wire/native.h"
 #include "wire/protobuf/decode.h"
 #include "wire/protobuf/packable.h"
 #include "wire/schema/transcoder.h"

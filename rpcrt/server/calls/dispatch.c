@@ -25,6 +25,7 @@
 #include "server/calls/mistakes.h"
 #include "server/calls/stream.h"
 #include "wire/protobuf/pack_arena.h"
+#include "wire/status.h"
 #include "net/threads.h"
 #include <rpcrt/details.h>
 #include <string.h>
@@ -363,7 +364,7 @@ rpcrt_ctx_finish(struct rpcrt_ctx *ctx, enum rpcrt_code code)
 
 /* -- serializing ----------------------------------------------------------- */
 
-/* Build the STATUS frame's payload in the call's arena. If that is out of
+/* Encode the status in the call's arena. If that is out of
  * memory, the client gets the code, but no message, trailers or details. */
 static void
 serialize_status(struct rpcrt_ctx *ctx)
