@@ -11,7 +11,7 @@
 #include <pthread.h>
 
 /* Raise this whenever a struct changes here, in server/host.h or in a link.h. */
-#define RPCRT__HOST_VERSION 35u
+#define RPCRT__HOST_VERSION 36u
 
 struct rpcrt__tls_engine;
 

@@ -14,7 +14,8 @@ struct rpcrt_server;
 /* The result of rpcrt_transport_server_host(): the functions that only servers
  * need. */
 struct rpcrt__server_host {
-    /* Add a transport to a server, and find its context; see server/listening/port.c. */
+    /* Add a transport to a server, and find its context; see server/listening/port.c.
+     * It must suit rpcrt__server_protocols.added, which may extend the table. */
     enum rpcrt_code (*port_add)(struct rpcrt_server *server,
                                 const struct rpcrt__server_transport *transport,
                                 void *context, struct rpcrt__error *ret_error);

@@ -183,6 +183,7 @@ struct fake_slot {
 };
 
 struct rpcrt__server_link {
+    struct rpcrt__rep_options options;
     struct rpcrt__server_link_events events;
     void *arg;
     pthread_mutex_t lock; /* guards all below */
@@ -194,13 +195,13 @@ static struct rpcrt__server_link fake_server = {.lock =
                                                     PTHREAD_MUTEX_INITIALIZER};
 
 enum rpcrt_code
-rpcrt__server_link_new(const struct rpcrt__server_link_options *options,
+rpcrt__server_link_new(const struct rpcrt__rep_options *options,
                        const struct rpcrt__server_link_events *events,
                        void *arg, struct rpcrt__error *ret_error,
                        struct rpcrt__server_link **ret_link)
 {
-    (void)options;
     (void)ret_error;
+    fake_server.options = *options;
     fake_server.events = *events;
     fake_server.arg = arg;
     *ret_link = &fake_server;

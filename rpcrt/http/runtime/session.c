@@ -1,11 +1,26 @@
 /*
- * Implements rpcrt__direct_calls, through which a direct transport (HTTP) opens calls
- * and fetches their output.
+ * A server's HTTP sessions: the functions through which the transport opens calls
+ * and fetches their output, and the protocol's table. http/server_link.h has the
+ * rules.
  */
-#include "server/sessions/session.h"
+#include "http/runtime/session.h"
 
-#include "native/wire/native.h"
+#include "http/server_link.h"
 #include "server/calls/stream.h"
+#include "server/sessions/session.h"
+#include "wire/status.h"
+
+struct rpcrt__http_session {
+    struct rpcrt__session base;
+    /* The calls to run next. It belongs to the transport's thread, not to the lock. */
+    struct rpcrt__ready ready;
+};
+
+static struct rpcrt__http_session *
+http_session_of(struct rpcrt__session *base)
+{
+    return RPCRT__ELEMENT(base, struct rpcrt__http_session, base);
+}
 
 /* -- sessions -------------------------------------------------------------- */
 
@@ -20,67 +35,73 @@ find(void *arg, const char *path, size_t size,
     return served;
 }
 
-static struct rpcrt__session *
+static struct rpcrt__http_session *
 join(void *arg, uint64_t peer, uint32_t metadata_size_max, bool serial)
 {
-    struct rpcrt__session *session =
+    struct rpcrt__session *base =
         rpcrt__server_session(((struct rpcrt__port *)arg)->server, peer);
 
-    if (session != NULL) {
-        session->metadata_size_max =
-            metadata_size_max; /* it has no calls yet */
-        pthread_mutex_lock(&session->lock);
-        session->ends_in_response = serial;
-        pthread_mutex_unlock(&session->lock);
+    if (base == NULL) {
+        return NULL;
     }
-    return session;
+    base->metadata_size_max = metadata_size_max; /* it has no calls yet */
+    pthread_mutex_lock(&base->lock);
+    base->ends_in_response = serial;
+    pthread_mutex_unlock(&base->lock);
+    return http_session_of(base);
 }
 
 /* Drop the transport's reference to a session. First run the calls left in
  * session->ready, because even a cancelled call must run in order to end. */
 static void
-leave(struct rpcrt__session *session)
+leave(struct rpcrt__http_session *session)
 {
-    rpcrt__session_run(session, &session->ready, false);
-    rpcrt__session_unref(session);
+    rpcrt__session_run(&session->base, &session->ready, false);
+    rpcrt__session_unref(&session->base);
 }
 
 static bool
-is_revoked(const struct rpcrt__session *session)
+is_revoked(const struct rpcrt__http_session *session)
 {
-    return atomic_load(&session->revoked);
+    return atomic_load(&session->base.revoked);
+}
+
+static bool
+is_for_probes(const struct rpcrt__http_session *session)
+{
+    return rpcrt__session_is_for_probes(&session->base);
 }
 
 /* -- requests -------------------------------------------------------------- */
 
 static enum rpcrt_code
-open_call(struct rpcrt__session *session, struct rpcrt__served *served,
+open_call(struct rpcrt__http_session *session, struct rpcrt__served *served,
           const struct rpcrt__call_open *open, struct rpcrt__error *ret_why)
 {
-    struct rpcrt_server *server = session->server;
+    struct rpcrt_server *server = session->base.server;
     struct rpcrt__deferred deferred;
     enum rpcrt_code code = RPCRT_UNAVAILABLE;
 
     rpcrt__deferred_init(&deferred);
-    pthread_mutex_lock(&session->lock);
-    if (session->state == RPCRT__SESSION_UP) {
-        if (session->aged && session->ends_in_response) {
-            rpcrt__session_restart_grace(session);
+    pthread_mutex_lock(&session->base.lock);
+    if (session->base.state == RPCRT__SESSION_UP) {
+        if (session->base.aged && session->base.ends_in_response) {
+            rpcrt__session_restart_grace(&session->base);
         }
-        code = rpcrt__session_open_call(session, served, open, &session->ready,
-                                        &deferred, ret_why);
+        code = rpcrt__session_open_call(&session->base, served, open,
+                                        &session->ready, &deferred, ret_why);
     } else {
         (void)rpcrt__error_set(ret_why, code, "%s",
                                is_revoked(session) ? RPCRT__REVOKED("client")
                                                    : RPCRT__SHUTTING_DOWN);
     }
-    rpcrt__room_use(session, open->call, RPCRT__IN);
-    rpcrt__intake_count(session, &session->ready.intake);
-    pthread_mutex_unlock(&session->lock);
+    rpcrt__room_use(&session->base, open->call, RPCRT__IN);
+    rpcrt__intake_count(&session->base, &session->ready.intake);
+    pthread_mutex_unlock(&session->base.lock);
     if (code == RPCRT_OK) {
         atomic_fetch_add(&server->counters.calls_started, 1);
     } else {
-        rpcrt__session_refused(session, served, open, ret_why);
+        rpcrt__session_refused(&session->base, served, open, ret_why);
     }
     rpcrt__deferred_run(&deferred);
     return code;
@@ -93,106 +114,109 @@ refused(void *arg, const struct rpcrt__refusal *refusal)
 }
 
 static bool
-take_data(struct rpcrt__session *session, const struct rpcrt__data *data)
+take_data(struct rpcrt__http_session *session, const struct rpcrt__data *data)
 {
     struct rpcrt__deferred deferred;
     struct rpcrt__error error;
     enum rpcrt_code code;
 
     rpcrt__deferred_init(&deferred);
-    pthread_mutex_lock(&session->lock);
-    code =
-        rpcrt__session_data(session, data, &session->ready, &deferred, &error);
-    if (data->starts && session->room.n_claims > 0) {
-        rpcrt__room_use(session, data->call, RPCRT__IN);
+    pthread_mutex_lock(&session->base.lock);
+    code = rpcrt__session_data(&session->base, data, &session->ready, &deferred,
+                               &error);
+    if (data->starts && session->base.room.n_claims > 0) {
+        rpcrt__room_use(&session->base, data->call, RPCRT__IN);
     }
-    pthread_mutex_unlock(&session->lock);
+    pthread_mutex_unlock(&session->base.lock);
     rpcrt__deferred_run(&deferred);
     return code == RPCRT_OK;
 }
 
 static void
-cancel(struct rpcrt__session *session, uint64_t call, enum rpcrt_code code,
+cancel(struct rpcrt__http_session *session, uint64_t call, enum rpcrt_code code,
        const char *text)
 {
     struct rpcrt__deferred deferred;
 
     rpcrt__deferred_init(&deferred);
-    pthread_mutex_lock(&session->lock);
-    rpcrt__session_cancel(session, call, code, text, &deferred);
-    pthread_mutex_unlock(&session->lock);
+    pthread_mutex_lock(&session->base.lock);
+    rpcrt__session_cancel(&session->base, call, code, text, &deferred);
+    pthread_mutex_unlock(&session->base.lock);
     rpcrt__deferred_run(&deferred);
 }
 
 static bool
-ask(struct rpcrt__session *session, uint64_t call, size_t size, bool reserves)
+ask(struct rpcrt__http_session *session, uint64_t call, size_t size,
+    bool reserves)
 {
-    size_t max = session->server->options.session_bytes_max;
+    size_t max = session->base.server->options.session_bytes_max;
     bool goes;
 
-    if (!reserves && !rpcrt__session_is_crowded(session) && size <= max / 8) {
+    if (!reserves && !rpcrt__session_is_crowded(&session->base) &&
+        size <= max / 8) {
         return true;
     }
-    pthread_mutex_lock(&session->lock);
-    goes = rpcrt__room_ask(session, call, RPCRT__IN, size, reserves);
-    pthread_mutex_unlock(&session->lock);
+    pthread_mutex_lock(&session->base.lock);
+    goes = rpcrt__room_ask(&session->base, call, RPCRT__IN, size, reserves);
+    pthread_mutex_unlock(&session->base.lock);
     return goes;
 }
 
 static bool
-ask_for_turn(struct rpcrt__session *session, uint64_t call)
+ask_for_turn(struct rpcrt__http_session *session, uint64_t call)
 {
     bool goes;
 
-    pthread_mutex_lock(&session->lock);
-    goes = rpcrt__room_ask(session, call, RPCRT__TURN, 1, true);
-    pthread_mutex_unlock(&session->lock);
+    pthread_mutex_lock(&session->base.lock);
+    goes = rpcrt__room_ask(&session->base, call, RPCRT__TURN, 1, true);
+    pthread_mutex_unlock(&session->base.lock);
     return goes;
 }
 
 static uint64_t
-next_granted(struct rpcrt__session *session)
+next_granted(struct rpcrt__http_session *session)
 {
     uint64_t call = 0;
     size_t size;
 
-    pthread_mutex_lock(&session->lock);
-    (void)rpcrt__room_next_notice(session, &call, &size);
-    pthread_mutex_unlock(&session->lock);
+    pthread_mutex_lock(&session->base.lock);
+    (void)rpcrt__room_next_notice(&session->base, &call, &size);
+    pthread_mutex_unlock(&session->base.lock);
     return call;
 }
 
 static void
-set_congested(struct rpcrt__session *session, bool is_congested)
+set_congested(struct rpcrt__http_session *session, bool is_congested)
 {
-    rpcrt__room_set_congested(&session->room, is_congested);
+    rpcrt__room_set_congested(&session->base.room, is_congested);
 }
 
 static void
-resume_output(struct rpcrt__session *session, uint64_t call)
+resume_output(struct rpcrt__http_session *session, uint64_t call)
 {
     struct rpcrt_ctx *ctx;
 
-    pthread_mutex_lock(&session->lock);
-    ctx = rpcrt__session_find_call(session, call);
+    pthread_mutex_lock(&session->base.lock);
+    ctx = rpcrt__session_find_call(&session->base, call);
     if (ctx != NULL) {
         ctx->transport_full = false;
         rpcrt__session_refresh(ctx);
     }
-    pthread_mutex_unlock(&session->lock);
+    pthread_mutex_unlock(&session->base.lock);
 }
 
 static void
-run(struct rpcrt__session *session, size_t held)
+run(struct rpcrt__http_session *session, size_t held)
 {
-    pthread_mutex_lock(&session->lock);
-    if (session->held != held && session->state == RPCRT__SESSION_UP) {
-        rpcrt__session_set_unfinished(session, held);
+    pthread_mutex_lock(&session->base.lock);
+    if (session->base.held != held &&
+        session->base.state == RPCRT__SESSION_UP) {
+        rpcrt__session_set_held(&session->base, held, held);
     }
-    session->received_ns = rpcrt__now_ns();
-    session->read_ns = 0;
-    pthread_mutex_unlock(&session->lock);
-    rpcrt__session_run(session, &session->ready, false);
+    session->base.received_ns = rpcrt__now_ns();
+    session->base.read_ns = 0;
+    pthread_mutex_unlock(&session->base.lock);
+    rpcrt__session_run(&session->base, &session->ready, false);
     session->ready.n_immediate = 0;
 }
 
@@ -232,7 +256,7 @@ fill_output(struct rpcrt_ctx *ctx, struct rpcrt__call_output *output)
     *output =
         (struct rpcrt__call_output){.ctx = ctx, .data.call = ctx->by_id.id};
     output->is_lossy = atomic_load(&ctx->is_lossy);
-    ctx->session->output_call = ctx;
+    ctx->is_output_lent = true;
     if (ctx->headers_state == RPCRT__HEADERS_DUE) {
         ctx->headers_state = RPCRT__HEADERS_DONE;
         output->headers = &ctx->headers;
@@ -291,42 +315,42 @@ consume_output(const struct rpcrt__call_output *output,
 }
 
 static bool
-next_output(struct rpcrt__session *session, struct rpcrt__call_output *output)
+next_output(struct rpcrt__http_session *session,
+            struct rpcrt__call_output *output)
 {
     struct rpcrt__deferred deferred;
     struct rpcrt__list *node;
 
     rpcrt__deferred_init(&deferred);
-    pthread_mutex_lock(&session->lock);
+    pthread_mutex_lock(&session->base.lock);
     if (output->ctx != NULL) {
         consume_output(output, &deferred);
     }
-    node = rpcrt__list_take(&session->outbox);
+    node = rpcrt__list_take(&session->base.outbox);
     if (node != NULL) {
         fill_output(RPCRT__ELEMENT(node, struct rpcrt_ctx, outbox), output);
     }
-    pthread_mutex_unlock(&session->lock);
+    pthread_mutex_unlock(&session->base.lock);
     rpcrt__deferred_run(&deferred);
     return node != NULL;
 }
 
-const struct rpcrt__server_calls rpcrt__direct_calls = {
-    .find = find,
-    .join = join,
-    .leave = leave,
-    .is_revoked = is_revoked,
-    .is_for_probes = rpcrt__session_is_for_probes,
-    .open = open_call,
-    .refused = refused,
-    .data = take_data,
-    .cancel = cancel,
-    .ask = ask,
-    .ask_for_turn = ask_for_turn,
-    .next_granted = next_granted,
-    .set_congested = set_congested,
-    .resume = resume_output,
-    .run = run,
-    .next = next_output};
+static const struct rpcrt__server_calls calls = {.find = find,
+                                                 .join = join,
+                                                 .leave = leave,
+                                                 .is_revoked = is_revoked,
+                                                 .is_for_probes = is_for_probes,
+                                                 .open = open_call,
+                                                 .refused = refused,
+                                                 .data = take_data,
+                                                 .cancel = cancel,
+                                                 .ask = ask,
+                                                 .ask_for_turn = ask_for_turn,
+                                                 .next_granted = next_granted,
+                                                 .set_congested = set_congested,
+                                                 .resume = resume_output,
+                                                 .run = run,
+                                                 .next = next_output};
 
 /* -- the protocol ---------------------------------------------------------- */
 
@@ -337,42 +361,67 @@ const struct rpcrt__server_calls rpcrt__direct_calls = {
 /* The largest reply over HTTP. Replies are streamed to the client, so in
  * practice only the call's memory limits their size. */
 #define REPLY_SIZE_MAX (UINT32_MAX / 2)
+/* About the fewest bytes that a response takes besides its payload. */
+#define RESPONSE_OVERHEAD 52u
 
-static void
-session_begin_direct(struct rpcrt__session *session)
+static const struct rpcrt__http_transport *
+transport_of(const struct rpcrt__port *port)
 {
-    session->state = RPCRT__SESSION_UP;
-    session->message_size_max = REPLY_SIZE_MAX;
-    session->stream_window = RPCRT__WINDOW_MAX; /* the transport does its own
-                                                   flow control */
-    session->request_ms = SLOW_BODY_MS;
-    session->slowest_bytes_ms = 1;
-    rpcrt__ready_init(&session->ready);
+    return (const struct rpcrt__http_transport *)port->transport;
+}
+
+static enum rpcrt_code
+open_port(struct rpcrt__port *port,
+          const struct rpcrt__server_link_options *options,
+          const struct rpcrt__server_link_events *events,
+          struct rpcrt__error *ret_error)
+{
+    return transport_of(port)->open(port->context, options, events, &calls,
+                                    port, ret_error, &port->link);
 }
 
 static void
-wake(const struct rpcrt__session *session, enum rpcrt__wake_flag flag)
+init(struct rpcrt__session *base)
 {
-    session->port->transport->wake(session->port->link, session->peer, flag);
+    base->state = RPCRT__SESSION_UP;
+    base->message_size_max = REPLY_SIZE_MAX;
+    /* The transport does its own flow control, so this window never closes. */
+    base->stream_window = RPCRT__WINDOW_MAX;
+    base->request_ms = SLOW_BODY_MS;
+    base->slowest_bytes_ms = 1;
+    rpcrt__ready_init(&http_session_of(base)->ready);
+}
+
+/* The transport owns all buffers. */
+static void
+release_nothing(struct rpcrt__session *base)
+{
+    (void)base;
 }
 
 static void
-send_output(struct rpcrt__session *session, struct rpcrt__deferred *deferred)
+wake(const struct rpcrt__session *base, enum rpcrt__wake_flag flag)
+{
+    transport_of(base->port)->wake(base->port->link, base->peer, flag);
+}
+
+static void
+send_output(struct rpcrt__session *base, struct rpcrt__deferred *deferred)
 {
     (void)deferred;
-    if (!rpcrt__list_empty(&session->outbox)) {
-        wake(session, RPCRT__WAKE_OUTPUT);
+    if (!rpcrt__list_empty(&base->outbox)) {
+        wake(base, RPCRT__WAKE_OUTPUT);
     }
 }
 
 static bool
-is_output_small(struct rpcrt__session *session)
+is_output_small(struct rpcrt__session *base)
 {
     size_t size = 0;
 
-    RPCRT__EACH(struct rpcrt_ctx, ctx, outbox, &session->outbox)
+    RPCRT__EACH(struct rpcrt_ctx, ctx, outbox, &base->outbox)
     {
-        size += rpcrt__ctx_output_size(ctx);
+        size += rpcrt__ctx_output_size(ctx) + RESPONSE_OVERHEAD;
         if (size > RPCRT__BUFFERED_MAX) {
             return false;
         }
@@ -380,99 +429,125 @@ is_output_small(struct rpcrt__session *session)
     return size > 0;
 }
 
-/* Large output stays with the connection's thread, so that this one can go on. */
-static void *
-send_replies(struct rpcrt__session *session, bool more, bool may_push,
-             struct rpcrt__deferred *deferred)
+/* Pushing can run other calls' callbacks, so only a worker between its tasks may.
+ * Large output stays with the connection's thread, so that this one can go on. */
+static void
+send_and_unlock(struct rpcrt__session *base, bool more, bool is_between_tasks,
+                struct rpcrt__deferred *deferred)
 {
-    const struct rpcrt__port *port = session->port;
-    void *claimed = may_push && is_output_small(session)
-                        ? port->transport->claim(port->link, session->peer)
+    const struct rpcrt__http_transport *transport = transport_of(base->port);
+    void *claimed = is_between_tasks && is_output_small(base)
+                        ? transport->claim(base->port->link, base->peer)
                         : NULL;
 
     (void)more;
     if (claimed == NULL) {
-        send_output(session, deferred);
+        send_output(base, deferred);
     }
-    return claimed;
+    pthread_mutex_unlock(&base->lock);
+    if (claimed != NULL) {
+        transport->push(claimed);
+    }
+}
+
+static void
+announce_room(struct rpcrt__session *base)
+{
+    wake(base, RPCRT__WAKE_INPUT);
 }
 
 static bool
-fail_call(struct rpcrt__session *session, const struct rpcrt__status *status)
+drop_held(struct rpcrt__session *base)
 {
-    session->port->transport->end(session->port->link, session->peer, status);
-    return true;
-}
-
-static bool
-go_away(struct rpcrt__session *session, const char *why)
-{
-    (void)why;
-    wake(session, RPCRT__WAKE_DRAIN);
-    return true;
-}
-
-static bool
-ping(struct rpcrt__session *session, uint64_t now_ns)
-{
-    (void)now_ns;
-    wake(session, RPCRT__WAKE_PING);
+    wake(base, RPCRT__WAKE_DROP);
     return true;
 }
 
 /* The client gets the reason in the status of each call. */
 static void
-expel(struct rpcrt__session *session, const char *why)
+expel(struct rpcrt__session *base, const char *why)
 {
-    RPCRT__EACH(struct rpcrt_ctx, ctx, live, &session->live)
+    RPCRT__EACH(struct rpcrt_ctx, ctx, live, &base->live)
     {
-        (void)rpcrt__session_fail_call(session, ctx->by_id.id, 0,
+        (void)rpcrt__session_fail_call(base, ctx->by_id.id, false,
                                        RPCRT_UNAVAILABLE, why, false);
     }
-    wake(session, RPCRT__WAKE_DRAIN);
+    wake(base, RPCRT__WAKE_DRAIN);
 }
 
-static void
-granted(struct rpcrt__session *session)
+static bool
+fail_call(struct rpcrt__session *base, const struct rpcrt__status *status)
 {
-    wake(session, RPCRT__WAKE_INPUT);
+    transport_of(base->port)->end(base->port->link, base->peer, status);
+    return true;
 }
 
+static bool
+ping(struct rpcrt__session *base, uint64_t now_ns)
+{
+    (void)now_ns;
+    wake(base, RPCRT__WAKE_PING);
+    return true;
+}
+
+static bool
+go_away(struct rpcrt__session *base, const char *why)
+{
+    (void)why;
+    wake(base, RPCRT__WAKE_DRAIN);
+    return true;
+}
+
+static bool
+retire(struct rpcrt__session *base, const char *why)
+{
+    (void)why;
+    wake(base, base->ends_in_response ? RPCRT__WAKE_AGED : RPCRT__WAKE_DRAIN);
+    return true;
+}
+
+/* The transport reports data as it arrives. */
 static uint64_t
-moved(const struct rpcrt__session *session)
+moved(const struct rpcrt__session *base)
 {
-    (void)session;
+    (void)base;
     return 0;
 }
 
 static const struct rpcrt__rtt *
-rtt(const struct rpcrt__session *session)
+rtt(const struct rpcrt__session *base)
 {
     static const struct rpcrt__rtt unmeasured;
 
-    (void)session;
+    (void)base;
     return &unmeasured;
 }
 
-static void
-stalls(const struct rpcrt__session *session, uint64_t *ret_unread_ns,
-       uint64_t *ret_gap_ns)
+/* The transport closes a stalled connection itself. */
+static struct rpcrt__stalls
+stalls(const struct rpcrt__session *base)
 {
-    (void)session;
-    *ret_unread_ns = *ret_gap_ns = 0;
+    (void)base;
+    return (struct rpcrt__stalls){};
 }
 
-const struct rpcrt__protocol rpcrt__direct_protocol = {
-    .session_size = sizeof(struct rpcrt__session),
-    .buffers_requests = true,
-    .begin = session_begin_direct,
+const struct rpcrt__server_protocol rpcrt__http_server_protocol = {
+    .session_size = sizeof(struct rpcrt__http_session),
+    .client_kib = 24,
+    .waits_in_transit = true,
+    .open = open_port,
+    .init = init,
+    .fini = release_nothing,
     .send = send_output,
-    .send_replies = send_replies,
-    .fail_call = fail_call,
-    .go_away = go_away,
-    .ping = ping,
+    .send_and_unlock = send_and_unlock,
+    .announce_room = announce_room,
+    .drop_held = drop_held,
     .expel = expel,
-    .granted = granted,
+    .on_closed = release_nothing,
+    .fail_call = fail_call,
+    .ping = ping,
+    .go_away = go_away,
+    .retire = retire,
     .moved = moved,
     .rtt = rtt,
     .stalls = stalls};

@@ -97,8 +97,29 @@ void rpcrt__client_link_free(void *arg);
 
 struct rpcrt__server_link;
 
+/* How a server link's REP socket receives requests, and who gets them. */
+struct rpcrt__rep_options {
+    unsigned receiving_min; /* contexts kept ready to receive, as far as
+                               `slots_max` allows */
+    unsigned slots_max;     /* the limit on contexts */
+    size_t message_size_max;
+    /* The queue for TLS handshakes, which must outlive the link. If NULL, nng's
+     * transport runs each handshake as its client arrives. */
+    struct rpcrt__handshakes *handshakes;
+    /* Receive a request. The callee owns `msg`, and holds `slot` until it calls
+     * reply() or forget(). */
+    void (*on_request)(void *arg, unsigned slot, uint64_t peer,
+                       struct rpcrt__msg *msg);
+    /* Report that the message passed to reply() was sent, or can't be, so the
+     * slot can receive again. This may run inside reply(), so it must not take
+     * a lock. */
+    void (*on_sent)(void *sender, unsigned slot);
+};
+
+/* Create a server link, which copies both structs. events->on_out_of_fds may be
+ * NULL. */
 enum rpcrt_code
-rpcrt__server_link_new(const struct rpcrt__server_link_options *options,
+rpcrt__server_link_new(const struct rpcrt__rep_options *options,
                        const struct rpcrt__server_link_events *events,
                        void *arg, struct rpcrt__error *ret_error,
                        struct rpcrt__server_link **ret_link);

@@ -205,7 +205,7 @@ listener_set(struct rpcrt__server_listener *listener, nng_listener made)
     const struct rpcrt__nng_setup setup = {
         .fd = listener->fd,
         .tls = listener->tls,
-        .handshakes = listener->link->handshakes,
+        .handshakes = listener->link->options.handshakes,
         .on_error = accept_failed,
         .arg = listener,
         .v6_only = listener->options->v6_only,

@@ -195,7 +195,7 @@ slot_take(struct rpcrt__server_link *link, unsigned *ret_slot)
         link->first_idle = link->slots[link->first_idle].next;
     }
     pthread_mutex_unlock(&link->lock);
-    if (*ret_slot == NO_SLOT && link->slots_count < link->slots_max) {
+    if (*ret_slot == NO_SLOT && link->slots_count < link->options.slots_max) {
         rv = nng_ctx_open(&link->slots[link->slots_count].ctx, link->socket);
         *ret_slot = rv == 0 ? link->slots_count++ : NO_SLOT;
     }
@@ -208,14 +208,14 @@ static int
 server_link_grow(struct rpcrt__server_link *link)
 {
     int rv = 0;
-    if (atomic_load(&link->receiving) >= link->receiving_min ||
+    if (atomic_load(&link->receiving) >= link->options.receiving_min ||
         !rpcrt__in_use_enter(&link->in_use)) {
         return 0;
     }
     pthread_mutex_lock(&link->grow_lock);
     /* Once the link is closed no slot starts receiving, so the count would
      * never rise. */
-    while (atomic_load(&link->receiving) < link->receiving_min &&
+    while (atomic_load(&link->receiving) < link->options.receiving_min &&
            !rpcrt__in_use_closed(&link->in_use)) {
         struct rpcrt__server_carrier *carrier = carrier_take(link);
 
@@ -256,12 +256,13 @@ carrier_sent(struct rpcrt__server_carrier *carrier, int rv, nng_msg *msg)
     if (rv != 0) {
         nng_msg_free(msg); /* nng doesn't free the message of a failed send */
     }
-    link->events.on_sent(carrier->sender, slot);
+    link->options.on_sent(carrier->sender, slot);
     if (rv != 0) {
         /* The peer would wait for this message's sequence number for ever. */
         rpcrt__server_link_disconnect(link, link->slots[slot].peer);
     }
-    if (atomic_load(&link->receiving) < link->receiving_min + RECEIVING_SPARE) {
+    if (atomic_load(&link->receiving) <
+        link->options.receiving_min + RECEIVING_SPARE) {
         carrier_receive(carrier);
     } else {
         carrier_release(carrier);
@@ -277,7 +278,7 @@ slot_received(struct rpcrt__server_link *link, unsigned slot, nng_msg *msg)
     pthread_mutex_lock(&link->lock);
     known = rpcrt__peers_has(&link->peers, peer);
     pthread_mutex_unlock(&link->lock);
-    if (known && nng_msg_len(msg) > link->message_size_max) {
+    if (known && nng_msg_len(msg) > link->options.message_size_max) {
         rpcrt__server_link_disconnect(link,
                                       peer); /* nng's own limit is slightly
                                                 higher */
@@ -289,7 +290,7 @@ slot_received(struct rpcrt__server_link *link, unsigned slot, nng_msg *msg)
         return;
     }
     link->slots[slot].peer = peer;
-    link->events.on_request(link->arg, slot, peer, rpcrt__msg_from_nng(msg));
+    link->options.on_request(link->arg, slot, peer, rpcrt__msg_from_nng(msg));
 }
 
 static void
@@ -325,7 +326,7 @@ rpcrt__server_link_reply(struct rpcrt__server_link *link, unsigned slot,
     struct rpcrt__server_carrier *carrier;
     if (!rpcrt__in_use_enter(&link->in_use)) {
         rpcrt__msg_free(msg);
-        link->events.on_sent(sender, slot);
+        link->options.on_sent(sender, slot);
         return;
     }
     carrier = carrier_take(link);
@@ -339,7 +340,7 @@ rpcrt__server_link_reply(struct rpcrt__server_link *link, unsigned slot,
         rpcrt__msg_free(msg);
         link->events.on_warning(
             link->arg, "connection closed: no memory to send a reply", false);
-        link->events.on_sent(sender, slot);
+        link->options.on_sent(sender, slot);
         rpcrt__server_link_disconnect(link, link->slots[slot].peer);
         rpcrt__server_link_forget(link, slot);
     }
@@ -381,7 +382,7 @@ socket_open(struct rpcrt__server_link *link)
     }
     if ((rv = nng_socket_set_int(link->socket, NNG_OPT_MAXTTL, 1)) != 0 ||
         (rv = nng_socket_set_size(link->socket, NNG_OPT_RECVMAXSZ,
-                                  link->message_size_max +
+                                  link->options.message_size_max +
                                       RPCRT__NNG_HEADER_MAX)) != 0 ||
         (rv = nng_pipe_notify(link->socket, NNG_PIPE_EV_ADD_PRE,
                               rpcrt__server_link_pipe_event, link)) != 0 ||
@@ -412,7 +413,7 @@ warn_of_stock(const struct rpcrt__server_link *link)
 }
 
 enum rpcrt_code
-rpcrt__server_link_new(const struct rpcrt__server_link_options *options,
+rpcrt__server_link_new(const struct rpcrt__rep_options *options,
                        const struct rpcrt__server_link_events *events,
                        void *arg, struct rpcrt__error *ret_error,
                        struct rpcrt__server_link **ret_link)
@@ -428,13 +429,10 @@ rpcrt__server_link_new(const struct rpcrt__server_link_options *options,
     (void)pthread_mutex_init(&link->grow_lock, NULL);
     link->events = *events;
     link->arg = arg;
-    link->message_size_max = options->message_size_max;
-    link->receiving_min = options->receiving_min;
-    link->slots_max = options->slots_max;
+    link->options = *options;
     link->first_idle = NO_SLOT;
-    link->handshakes = options->handshakes;
     atomic_init(&link->receiving, 0);
-    link->slots = rpcrt__calloc(link->slots_max, sizeof(*link->slots));
+    link->slots = rpcrt__calloc(link->options.slots_max, sizeof(*link->slots));
     if (link->slots != NULL) {
         rv = socket_open(link);
     }

@@ -68,10 +68,7 @@ struct rpcrt__server_listener {
 struct rpcrt__server_link {
     struct rpcrt__server_link_events events;
     void *arg;
-    size_t message_size_max;
-    unsigned receiving_min;
-    unsigned slots_max;
-    struct rpcrt__handshakes *handshakes;
+    struct rpcrt__rep_options options;
     nng_socket socket;
     struct rpcrt__in_use in_use;
 

@@ -134,7 +134,7 @@ struct rpcrt_ctx {
     _Atomic(const char *) caller;
     uint16_t json;        /* enum rpcrt__json; 0: binary protobuf */
     uint8_t stamp_flags;  /* as in struct rpcrt__call_open */
-    atomic_bool is_lossy; /* see struct rpcrt__call_output */
+    atomic_bool is_lossy; /* a REST route's request may have lost data */
     /* the REST route's converter; only with RPCRT__JSON_ROUTE */
     const struct rpcrt__transcoder *transcoder;
     /* the one field of the reply to send, or NULL; only with
@@ -151,6 +151,7 @@ struct rpcrt_ctx {
     bool handled;      /* the handler is done with the call, or hasn't been
                           scheduled */
     bool released;
+    bool is_output_lent;        /* the protocol reads it without the lock */
     bool holds_reply;           /* `charged` is that of the reply */
     bool may_hold_worker;       /* its finished reply may wait for room */
     atomic_bool ends_at_drain;  /* set by rpcrt_ctx_end_at_drain() */
@@ -183,9 +184,9 @@ struct rpcrt_ctx {
                            data for now */
     bool reply_ready;    /* `out` and `status` are ready to be sent */
     uint32_t status_size;
-    uint8_t *status; /* the STATUS frame's payload; NULL: OK without
+    uint8_t *status;                   /* see wire/status.h; NULL: OK without
                         trailers, or out of memory */
-    uint64_t stamp;  /* valid with RPCRT__STAMPED */
+    uint64_t stamp;                    /* valid with RPCRT__STAMPED */
     char call_id[RPCRT__CALL_ID_SIZE]; /* empty until first used */
     /* runs on_cancel on the program's own event loop (event_loop.c) */
     struct rpcrt__task on_cancel_task;
@@ -219,6 +220,14 @@ static inline bool
 rpcrt__ctx_streams(const struct rpcrt_ctx *ctx)
 {
     return rpcrt__ctx_client_streams(ctx) || rpcrt__ctx_server_streams(ctx);
+}
+
+/* Return the bytes of the single reply that remain to be sent. Until it is ready,
+ * the handler may be writing it without the lock. [session's lock] */
+static inline size_t
+rpcrt__ctx_reply_left(const struct rpcrt_ctx *ctx)
+{
+    return ctx->reply_ready ? ctx->out_size - ctx->out_sent : 0;
 }
 
 /* Set the call's error code and message, like rpcrt_ctx_fail() but with a

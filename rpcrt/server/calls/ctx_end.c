@@ -8,7 +8,6 @@
  */
 #include "server/sessions/session.h"
 
-#include "native/wire/native.h"
 #include "server/calls/stream.h"
 
 static const struct rpcrt__cut timed_out = {.code = RPCRT_DEADLINE_EXCEEDED,
@@ -238,12 +237,12 @@ rpcrt__ctx_abort(struct rpcrt_ctx *ctx, enum rpcrt_code code, const char *text,
     const struct rpcrt__cut cut = {.code = code, .text = text};
     struct rpcrt__session *session = ctx->session;
     uint64_t call = ctx->by_id.id;
-    uint8_t flags = ctx->request_got < ctx->request_size ? RPCRT__REFUSED : 0;
+    bool refused = ctx->request_got < ctx->request_size;
 
     /* Count the call first: an HTTP loop may send its status at once. */
     rpcrt__ctx_release(ctx, &cut, deferred);
     /* An unfinished request is evicted only to make room for others. */
-    return rpcrt__session_fail_call(session, call, flags, code, text,
-                                    flags != 0 &&
+    return rpcrt__session_fail_call(session, call, refused, code, text,
+                                    refused &&
                                         code == RPCRT_RESOURCE_EXHAUSTED);
 }

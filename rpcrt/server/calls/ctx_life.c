@@ -397,7 +397,7 @@ rpcrt__deferred_init(struct rpcrt__deferred *deferred)
 void
 rpcrt__ctx_settle(struct rpcrt_ctx *ctx, struct rpcrt__list *recycle)
 {
-    if (ctx->handled && ctx->released && ctx->session->output_call != ctx &&
+    if (ctx->handled && ctx->released && !ctx->is_output_lent &&
         ctx->on_cancel.state == RPCRT__CALLBACK_IDLE && !ctx->is_reporting &&
         ctx->on_drain.state == RPCRT__CALLBACK_IDLE &&
         (ctx->stream == NULL ||
@@ -425,7 +425,7 @@ rpcrt__ctx_reported(struct rpcrt_ctx *ctx)
 void
 rpcrt__ctx_output_done(struct rpcrt_ctx *ctx, struct rpcrt__deferred *deferred)
 {
-    ctx->session->output_call = NULL;
+    ctx->is_output_lent = false;
     rpcrt__ctx_settle(ctx, &deferred->recycle);
 }
 

@@ -20,7 +20,6 @@
 #include "core/member.h"
 #include "core/stack.h"
 #include "core/thread.h"
-#include "native/wire/native.h"
 #include "server/calls/codec.h"
 #include "server/calls/mistakes.h"
 #include "server/calls/stream.h"

@@ -234,7 +234,7 @@ wake(struct rpcrt__stream *stream)
     }
 }
 
-/* -- frames ---------------------------------------------------------------- */
+/* -- the protocol's side --------------------------------------------------- */
 
 static void
 set_failure(struct rpcrt__failure *failure, const struct rpcrt__error *why)

@@ -121,7 +121,7 @@ RPCRT_MUST_CHECK bool rpcrt__stream_abort(struct rpcrt__stream *stream,
                                           const struct rpcrt__error *why,
                                           struct rpcrt__deferred *deferred);
 
-/* Add the `bytes` of a WINDOW frame to the send window. If this returns an
+/* Add the `bytes` that the client has granted to the send window. If this returns an
  * error, the session must end. */
 enum rpcrt_code rpcrt__stream_grant(struct rpcrt__stream *stream,
                                     uint32_t bytes,

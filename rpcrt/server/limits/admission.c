@@ -483,15 +483,17 @@ rpcrt__ctx_set_unfinished(struct rpcrt_ctx *ctx, size_t bytes)
 }
 
 void
-rpcrt__session_set_unfinished(struct rpcrt__session *session, size_t bytes)
+rpcrt__session_set_held(struct rpcrt__session *session, size_t held,
+                        size_t bodies)
 {
-    size_t before = session->held;
+    size_t held_before = session->held;
+    size_t bodies_before = session->bodies;
 
-    session->held = bytes;
-    account_unfinished(session, before, bytes);
-    if (rpcrt__has_budget(session->server) &&
-        session->protocol->buffers_requests) {
-        rpcrt__budget_held(session, before);
+    session->held = held;
+    session->bodies = bodies;
+    account_unfinished(session, held_before, held);
+    if (bodies != bodies_before && rpcrt__has_budget(session->server)) {
+        rpcrt__budget_bodies(session, bodies_before);
     }
 }
 
@@ -517,17 +519,14 @@ static void
 drop_unfinished(struct rpcrt__session *session,
                 struct rpcrt__deferred *deferred)
 {
-    const struct rpcrt__port *port = session->port;
-    bool notified = session->held == 0 || session->protocol->buffers_requests;
+    bool notified;
     struct rpcrt__list *node;
     struct rpcrt__list *following;
 
     rpcrt__admission_log(session->server, RPCRT__DROPPED, session->address,
                          RPCRT__TOO_MUCH_UNFINISHED);
-    if (session->held > 0 && notified) {
-        port->transport->wake(port->link, session->peer, RPCRT__WAKE_DROP);
-    }
-    rpcrt__session_set_unfinished(session, 0);
+    notified = session->held == 0 || session->protocol->drop_held(session);
+    rpcrt__session_set_held(session, 0, 0);
     RPCRT__LIST_EACH(node, following, &session->live)
     {
         struct rpcrt_ctx *ctx = RPCRT__ELEMENT(node, struct rpcrt_ctx, live);

@@ -99,9 +99,10 @@ uint64_t rpcrt__admission_tick(struct rpcrt_server *server, uint64_t now_ns,
  * Pass 0 when the message is complete or dropped. */
 void rpcrt__ctx_set_unfinished(struct rpcrt_ctx *ctx, size_t bytes);
 
-/* Record how many bytes a session has received but not yet passed to a call. */
-void rpcrt__session_set_unfinished(struct rpcrt__session *session,
-                                   size_t bytes);
+/* Record how many bytes a session has received but not yet passed to a call.
+ * `bodies` of them are requests that the protocol can reject one by one. */
+void rpcrt__session_set_held(struct rpcrt__session *session, size_t held,
+                             size_t bodies);
 
 /* Return when the client last made progress. Responses to the server's
  * keepalive pings don't count. */

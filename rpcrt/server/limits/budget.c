@@ -167,10 +167,9 @@ rpcrt__budget_open(struct rpcrt_ctx *ctx, const struct rpcrt__call_open *open,
     const struct rpcrt__session *session = ctx->session;
     size_t size =
         (size_t)open->message_size + open->metadata_size + CALL_OVERHEAD;
-    /* HTTP may still count the body that it now passes on. */
-    size_t twice = !session->protocol->buffers_requests ? 0
-                   : session->held < open->data_size    ? session->held
-                                                        : open->data_size;
+    /* The protocol may still count the body that it now passes on. */
+    size_t twice =
+        session->bodies < open->data_size ? session->bodies : open->data_size;
     atomic_size_t *counter = counter_of(ctx);
     size_t before = atomic_load(counter);
 
@@ -228,16 +227,15 @@ is_exceeded_without_firsts(const struct rpcrt_server *server)
 }
 
 void
-rpcrt__budget_held(struct rpcrt__session *session, size_t before)
+rpcrt__budget_bodies(struct rpcrt__session *session, size_t before)
 {
     struct rpcrt_server *server = session->server;
-    const struct rpcrt__port *port = session->port;
 
     RPCRT__HOLDS(&session->lock);
-    atomic_fetch_add(&server->budget.transport_bytes, session->held - before);
-    if (session->held > before && session->held > RPCRT__BUDGET_SMALL &&
+    atomic_fetch_add(&server->budget.transport_bytes, session->bodies - before);
+    if (session->bodies > before && session->bodies > RPCRT__BUDGET_SMALL &&
         is_exceeded_without_firsts(server) && !displaces_loans(session, 0)) {
-        note_rejection(session, session->held);
-        port->transport->wake(port->link, session->peer, RPCRT__WAKE_DROP);
+        note_rejection(session, session->bodies);
+        (void)session->protocol->drop_held(session);
     }
 }

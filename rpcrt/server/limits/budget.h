@@ -38,8 +38,8 @@ struct rpcrt__rejections {
 struct rpcrt__budget {
     atomic_size_t unary_bytes;     /* ctx->budgeted of all unary calls */
     atomic_size_t streaming_bytes; /* and of all other calls */
-    atomic_size_t transport_bytes; /* native messages that are being sent, and
-                                      HTTP bodies that have no call yet */
+    atomic_size_t transport_bytes; /* messages that are being sent, and
+                                      request bodies that have no call yet */
     atomic_size_t first_bytes;     /* the part of `streaming_bytes` that is in
                                   uploads' first messages */
     struct rpcrt__rejections rejections; /* [pool_lock] */
@@ -70,7 +70,7 @@ void rpcrt__budget_count_arena(struct rpcrt_ctx *ctx);
 /* Return all bytes of a call that is being recycled. */
 void rpcrt__budget_release(struct rpcrt_ctx *ctx);
 
-/* Count a native message while the transport has it. `n_sending` is the number
+/* Count a message while the transport has it. `n_sending` is the number
  * of such messages, including the one that has been sent. */
 void rpcrt__budget_sending(struct rpcrt__session *session, size_t size);
 void rpcrt__budget_sent(struct rpcrt__session *session, unsigned n_sending);
@@ -95,9 +95,9 @@ enum rpcrt_code rpcrt__budget_too_large(const struct rpcrt_ctx *ctx,
 
 /* -- the session and the timer --------------------------------------------- */
 
-/* Count the change of an HTTP session's `held` from `before`, and have the
- * transport reject those bodies if they outgrow the budget. [session's lock] */
-void rpcrt__budget_held(struct rpcrt__session *session, size_t before);
+/* Count the change of a session's `bodies` from `before`, and have the
+ * protocol reject them if they outgrow the budget. [session's lock] */
+void rpcrt__budget_bodies(struct rpcrt__session *session, size_t before);
 
 /* Return true if a new call of `size` bytes fits beside `used` bytes. */
 bool rpcrt__budget_fits(const struct rpcrt_server *server, size_t used,

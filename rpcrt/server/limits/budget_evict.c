@@ -43,13 +43,6 @@ bytes_of(const struct rpcrt_ctx *ctx)
     return awaits_client(ctx) ? atomic_load(&ctx->budgeted) : 0;
 }
 
-/* Return the bytes of the HTTP bodies that have no call yet. */
-static size_t
-bodies_of(const struct rpcrt__session *session)
-{
-    return session->protocol->buffers_requests ? session->held : 0;
-}
-
 struct holdings {
     size_t bytes;
     /* A number that changes when the client sends or reads something that the
@@ -61,8 +54,8 @@ static struct holdings
 holdings_of(struct rpcrt__session *session)
 {
     size_t sending = atomic_load(&session->budget.sending);
-    struct holdings holdings = {sending + bodies_of(session),
-                                sending + bodies_of(session)};
+    struct holdings holdings = {sending + session->bodies,
+                                sending + session->bodies};
 
     RPCRT__EACH(struct rpcrt_ctx, ctx, live, &session->live)
     {
@@ -73,7 +66,7 @@ holdings_of(struct rpcrt__session *session)
                 (ctx->stream != NULL ? ctx->stream->out_moved : 0);
         }
     }
-    /* A native message takes long on a slow link, so count its parts too. */
+    /* A large message takes long on a slow link, so count its parts too. */
     if (sending + session->unfinished > 0) {
         holdings.progress += session->protocol->moved(session) / PROGRESS_SIZE;
     }
@@ -124,15 +117,14 @@ static size_t
 evict(struct rpcrt__session *session, size_t wanted, bool stalled,
       struct rpcrt__deferred *deferred)
 {
-    const struct rpcrt__port *port = session->port;
     size_t sending = atomic_load(&session->budget.sending);
-    size_t freed = bodies_of(session);
+    size_t freed = session->bodies;
 
     rpcrt__server_log(session->server, RPCRT_LOG_WARNING,
                       "calls ended: peer=%s reason=\"%s\"", session->address,
                       WHY);
     if (freed > 0) {
-        port->transport->wake(port->link, session->peer, RPCRT__WAKE_DROP);
+        (void)session->protocol->drop_held(session);
     }
     if (freed < wanted) {
         freed += end_calls(session, wanted - freed, RPCRT__BUDGET_SMALL,

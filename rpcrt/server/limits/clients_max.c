@@ -17,10 +17,7 @@
  * connections that are opening or closing. */
 #define SPARE_FDS 256u
 
-/* The memory, in KiB and rounded up, for a client with an idle stream,
- * including the kernel's socket. HTTP and TLS add to it. */
-#define CLIENT_KIB 16u
-#define HTTP_KIB 8u
+/* The memory, in KiB and rounded up, that TLS adds to each client. */
 #define TLS_KIB 40u
 
 static void
@@ -100,9 +97,8 @@ rpcrt__clients_max_prepare(struct rpcrt_server *server,
                            const struct rpcrt__listener *listener)
 {
     uint64_t n = server->options.clients_max;
-    uint64_t needed_kib =
-        n * (CLIENT_KIB + (listener->port != &server->native ? HTTP_KIB : 0) +
-             (listener->identity != NULL ? TLS_KIB : 0));
+    uint64_t needed_kib = n * (listener->port->protocol->client_kib +
+                               (listener->identity != NULL ? TLS_KIB : 0));
     uint64_t available_kib;
 
     if (n == 0) {

@@ -61,7 +61,7 @@ rpcrt__room_is_tight(const struct rpcrt__session *session, size_t size)
                rpcrt__fill_left(&fill, rpcrt__fill_mark(&fill));
 }
 
-/* Return the bytes of a call's messages that wait for their reader. A closed native
+/* Return the bytes of a call's messages that wait for their reader. A closed
  * window counts too, because the next message would only wait for it. A stream with a
  * large request must queue one all the same, or eviction couldn't free the request. */
 static size_t
@@ -74,10 +74,8 @@ backlog_of(const struct rpcrt__session *session, uint64_t call,
         return 0;
     }
     if (way == RPCRT__OUT) {
-        return ctx->stream->out.queued +
-               (!session->protocol->buffers_requests &&
-                ctx->stream->out.window <= 0 &&
-                ctx->charged <= RPCRT__UNASKED_MAX);
+        return ctx->stream->out.queued + (ctx->stream->out.window <= 0 &&
+                                          ctx->charged <= RPCRT__UNASKED_MAX);
     }
     return rpcrt__list_empty(&ctx->stream->in.pieces)
                ? 0
@@ -248,7 +246,7 @@ rpcrt__claim_grant(struct rpcrt__session *session, struct rpcrt__claim *claim)
 
     reserve(session, claim, claim->way == RPCRT__OUT ? IS_GRANTED : IS_UNTOLD);
     if (claim->way != RPCRT__OUT) {
-        session->protocol->granted(session);
+        session->protocol->announce_room(session);
     } else if (ctx->stream != NULL) {
         rpcrt__stream_writable(ctx->stream);
     } else if (claim->ticket != HOLDS_WORKER) {

@@ -64,7 +64,7 @@ check_reading(struct rpcrt__session *session, struct rpcrt__deferred *deferred)
 
 /* -- messages that wait ---------------------------------------------------- */
 
-/* Over HTTP, messages that have begun may be stuck in a proxy behind those that wait. */
+/* Messages that have begun may be stuck in a proxy, behind those that wait there. */
 static enum link
 link_of(const struct rpcrt__session *session)
 {
@@ -79,7 +79,7 @@ link_of(const struct rpcrt__session *session)
     {
         begun += ctx->unfinished > 0 ? bytes_of(ctx) : 0;
     }
-    return session->protocol->buffers_requests && begun > session->bytes / 2 &&
+    return session->protocol->waits_in_transit && begun > session->bytes / 2 &&
                    session->room.arrived < RPCRT__UNASKED_MAX
                ? JAMMED
                : IDLE;

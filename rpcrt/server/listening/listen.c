@@ -45,8 +45,7 @@ listen_on(struct rpcrt_server *server, struct rpcrt__listener *listener,
         code = rpcrt__handshakes_start(&server->handshakes, address, ret_error);
     }
     if (code == RPCRT_OK) {
-        bool is_admin = port->transport->is_admin != NULL &&
-                        port->transport->is_admin(port->context, address);
+        bool is_admin = port->transport->is_admin(port->context, address);
         struct rpcrt__listen_options options = {
             .admin_listener = is_admin ? listener : NULL,
             .n_arriving = &server->n_arriving,

@@ -183,11 +183,8 @@ read_one(const struct rpcrt__listener *listener, const struct reload *reload,
          void **ret_fresh)
 {
     const struct rpcrt__server_transport *transport = listener->port->transport;
-    enum rpcrt_code code =
-        transport->identity_reread != NULL
-            ? transport->identity_reread(listener->identity, tls, ret_error,
-                                         ret_fresh)
-            : transport->identity_new(tls, ret_error, ret_fresh);
+    enum rpcrt_code code = transport->identity_reread(listener->identity, tls,
+                                                      ret_error, ret_fresh);
 
     return code == RPCRT_OK
                ? check_optional_cas(listener->port, tls,

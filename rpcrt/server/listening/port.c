@@ -4,11 +4,9 @@
  */
 #include "core/alloc.h"
 #include "core/cgroup.h"
-#include "core/random.h"
 #include "core/stateful.h"
 #include "core/thread.h"
 #include "server/listening/localhost.h"
-#include "server/protocol.h"
 #include "server/server.h"
 #include "text/scheme.h"
 #include "server/host.h"
@@ -17,95 +15,13 @@
 #include <rpcrt/transport.h>
 #include <string.h>
 
-/* The number of nng contexts that are kept waiting for a request: several for
- * each I/O thread. If a request finds none, nng parks its connection and
- * delivers the request in a task. Under load, all later requests then take that
- * path, at twice the cost. */
-#define RECEIVING_MIN 24u
-
-/* -- the native transport (nng) -------------------------------------------- */
-
-static enum rpcrt_code
-native_check(const char *address, bool tls, struct rpcrt__error *ret_error)
-{
-    return rpcrt__address_check(address, tls, true, ret_error);
-}
-
-static enum rpcrt_code
-native_identity_new(const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
-                    void **ret_identity)
-{
-    struct rpcrt__tls_identity *identity;
-    enum rpcrt_code code =
-        rpcrt__tls_identity_new(tls, true, ret_error, &identity);
-
-    if (code == RPCRT_OK) {
-        *ret_identity = identity;
-    }
-    return code;
-}
-
-static enum rpcrt_code
-native_open(void *context, const struct rpcrt__server_link_options *options,
-            const struct rpcrt__server_link_events *events, void *arg,
-            struct rpcrt__error *ret_error, void **ret_link)
-{
-    struct rpcrt__server_link *link;
-    enum rpcrt_code code =
-        rpcrt__server_link_new(options, events, arg, ret_error, &link);
-
-    (void)context;
-    if (code == RPCRT_OK) {
-        *ret_link = link;
-    }
-    return code;
-}
-
-static void
-native_reply(void *link, uint64_t peer, unsigned slot, struct rpcrt__msg *msg,
-             void *sender)
-{
-    (void)peer;
-    rpcrt__server_link_reply(link, slot, msg, sender);
-}
-
-static void
-native_forget(void *link, uint64_t peer, unsigned slot)
-{
-    (void)peer;
-    rpcrt__server_link_forget(link, slot);
-}
-
-static void
-native_disconnect(void *link, uint64_t peer)
-{
-    rpcrt__server_link_disconnect(link, (uint32_t)peer);
-}
-
-static const struct rpcrt__server_transport native = {
-    .check = native_check,
-    .identity_new = native_identity_new,
-    .identity_free = rpcrt__tls_identity_free,
-    .identity_reread = rpcrt__tls_identity_reread,
-    .identity_renew = rpcrt__tls_identity_renew,
-    .identity_crl_ends_s = rpcrt__tls_identity_crl_ends_s,
-    .identity_revokes = rpcrt__tls_identity_revokes,
-    .open = native_open,
-    .listen = rpcrt__server_link_listen,
-    .unlisten = rpcrt__server_link_unlisten,
-    .stop_accepting = rpcrt__server_link_stop_accepting,
-    .adopt = rpcrt__server_link_adopt,
-    .reply = native_reply,
-    .forget = native_forget,
-    .disconnect = native_disconnect,
-    .free = rpcrt__server_link_free};
-
 void
 rpcrt__port_init(struct rpcrt__port *port, struct rpcrt_server *server)
 {
     *port = (struct rpcrt__port){.server = server,
-                                 .transport = &native,
-                                 .protocol = &rpcrt__native_protocol};
+                                 .transport =
+                                     rpcrt__server_protocols.builtin_transport,
+                                 .protocol = rpcrt__server_protocols.builtin};
 }
 
 /* -- finding and opening ports --------------------------------------------- */
@@ -123,8 +39,7 @@ rpcrt__port_find(struct rpcrt_server *server, const char *address, bool tls,
     struct rpcrt__port *port = &server->native;
     enum rpcrt_code code;
 
-    for (struct rpcrt__port *other = port->next; other != NULL;
-         other = other->next) {
+    for (struct rpcrt__port *other = port; other != NULL; other = other->next) {
         for (const char *const *scheme = other->transport->schemes;
              *scheme != NULL; scheme++) {
             port = begins_with(address, *scheme) ? other : port;
@@ -174,14 +89,10 @@ rpcrt__port_open(struct rpcrt__port *port,
                  const struct rpcrt__server_link_events *events,
                  struct rpcrt__error *ret_error)
 {
-    struct rpcrt__server_link_options options = {
-        .receiving_min = RECEIVING_MIN,
-        .slots_max = (port->server->options.sessions_max +
-                      port->server->options.sessions_spare +
-                      RPCRT__REJECTED_SESSIONS_MAX) *
-                         2 * RPCRT_CONTEXTS_MAX +
-                     RECEIVING_MIN,
-        .message_size_max = RPCRT_TRANSPORT_MESSAGE_LARGE,
+    const struct rpcrt__server_link_options options = {
+        .sessions_max = port->server->options.sessions_max +
+                        port->server->options.sessions_spare +
+                        RPCRT__REJECTED_SESSIONS_MAX,
         .handshakes = &port->server->handshakes,
         .keepalive_ms = port->server->options.keepalive_ms,
         .keepalive_timeout_ms = port->server->options.keepalive_timeout_ms,
@@ -195,14 +106,8 @@ rpcrt__port_open(struct rpcrt__port *port,
         return RPCRT_OK;
     }
     rpcrt__fork_forbid(NULL);
-    if (port == &port->server->native) {
-        /* Draw it only now: the children of an earlier fork() share the server,
-         * but each has its own idempotency keys. */
-        port->server->instance = rpcrt__random();
-    }
     rpcrt__signals_block(&before);
-    code = port->transport->open(port->context, &options, events, port,
-                                 ret_error, &port->link);
+    code = port->protocol->open(port, &options, events, ret_error);
     rpcrt__signals_restore(&before);
     return code;
 }
@@ -250,7 +155,7 @@ port_add(struct rpcrt_server *server,
     }
     *port = (struct rpcrt__port){.server = server,
                                  .transport = transport,
-                                 .protocol = &rpcrt__direct_protocol,
+                                 .protocol = rpcrt__server_protocols.added,
                                  .context = context,
                                  .next = server->native.next};
     server->native.next = port;
@@ -274,6 +179,7 @@ rpcrt__ports_free(struct rpcrt_server *server)
 void
 rpcrt__ports_close(struct rpcrt_server *server)
 {
+    server->native.transport->close(server->native.context);
     while (server->native.next != NULL) {
         struct rpcrt__port *port = server->native.next;
 

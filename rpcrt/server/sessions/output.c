@@ -4,7 +4,6 @@
 #include "server/sessions/session.h"
 
 #include "core/busy.h"
-#include "native/wire/native.h"
 #include "server/calls/stream.h"
 #include <string.h>
 
@@ -19,7 +18,6 @@ is_held_back(const struct rpcrt_ctx *ctx)
            !rpcrt__outflow_ready(out, false);
 }
 
-/* Return true if the call has a frame that can be sent now. */
 bool
 rpcrt__ctx_has_output(const struct rpcrt_ctx *ctx)
 {
@@ -38,38 +36,29 @@ rpcrt__ctx_has_output(const struct rpcrt_ctx *ctx)
                                  (ctx->reply_ready && !is_held_back(ctx)));
 }
 
-/* Estimate the bytes of all frames that the call can send now. */
 size_t
 rpcrt__ctx_output_size(const struct rpcrt_ctx *ctx)
 {
-    /* Until `reply_ready` is set, the handler may be writing the reply and the
-     * status without the lock. */
-    size_t rest = ctx->reply_ready ? ctx->out_size - ctx->out_sent : 0;
-    size_t size = (rest / RPCRT_DATA_FRAME_MAX + 2) * RPCRT__FRAME_SIZE + rest +
-                  4 + RPCRT__STATUS_SIZE;
+    size_t size = rpcrt__ctx_reply_left(ctx);
 
     size += ctx->reply_ready && ctx->status != NULL ? ctx->status_size : 0;
     if (ctx->headers_state == RPCRT__HEADERS_DUE) {
-        size +=
-            RPCRT__FRAME_SIZE + RPCRT__HEADERS_SIZE + ctx->headers.encoded_size;
+        size += ctx->headers.encoded_size;
     }
-    if (ctx->stream != NULL) {
-        size += RPCRT__FRAME_SIZE + 4;
-        /* `queued` includes each message's overhead, which covers the header of
-         * one frame. */
-        size += is_held_back(ctx) ? 0 : ctx->stream->out.queued;
+    if (ctx->stream != NULL && !is_held_back(ctx)) {
+        size += ctx->stream->out.queued;
     }
     return size;
 }
 
 bool
 rpcrt__session_fail_call(struct rpcrt__session *session, uint64_t call,
-                         uint8_t flags, enum rpcrt_code code, const char *text,
+                         bool refused, enum rpcrt_code code, const char *text,
                          bool is_busy)
 {
     const struct rpcrt__status status = {
         .call = call,
-        .refused = flags != 0,
+        .refused = refused,
         .code = (uint8_t)code,
         .origin = RPCRT_ORIGIN_RUNTIME,
         .text = (const uint8_t *)text,
@@ -150,12 +139,10 @@ queue(struct rpcrt_ctx *ctx, struct rpcrt__deferred *deferred)
     }
 }
 
-/* Pushing can run other calls' callbacks, so only a worker between its tasks may. */
 static void
 send_replies(struct rpcrt__session *session, struct rpcrt__list *replies,
-             bool more, bool may_push)
+             bool more, bool is_between_tasks)
 {
-    void *claimed;
     struct rpcrt__deferred deferred;
     struct rpcrt__list *node;
     struct rpcrt__list *following;
@@ -174,12 +161,8 @@ send_replies(struct rpcrt__session *session, struct rpcrt__list *replies,
             queue(ctx, &deferred);
         }
     }
-    claimed =
-        session->protocol->send_replies(session, more, may_push, &deferred);
-    pthread_mutex_unlock(&session->lock);
-    if (claimed != NULL) {
-        session->port->transport->push(claimed);
-    }
+    session->protocol->send_and_unlock(session, more, is_between_tasks,
+                                       &deferred);
     rpcrt__deferred_run(&deferred);
     rpcrt__session_unref(session);
 }

@@ -1,8 +1,7 @@
 /*
- * Runs a session's calls in
- * batches. Non-blocking methods run on the thread that received the message,
- * unless the server uses the program's event loop. The others go to the
- * executor.
+ * Runs a session's calls in batches. Non-blocking methods run on the thread that
+ * received the message, unless the server uses the program's event loop. The
+ * others go to the executor.
  */
 #include "server/sessions/session.h"
 
@@ -99,9 +98,7 @@ rpcrt__session_unref_many(struct rpcrt__session *session, unsigned n)
     if (atomic_fetch_sub(&session->refs, n) != n) {
         return;
     }
-    if (session->protocol->fini != NULL) {
-        session->protocol->fini(session);
-    }
+    session->protocol->fini(session);
     rpcrt__room_clear(session);
     rpcrt__idmap_fini(&session->calls);
     (void)pthread_cond_destroy(&session->notified);

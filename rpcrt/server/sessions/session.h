@@ -2,7 +2,7 @@
  * struct rpcrt__session: the server's state for one client connection, with its
  * open calls and pending output.
  *
- *   NEW --HELLO--> UP
+ *   NEW -greeted-> UP
  *    |              |  protocol error, timeout, eviction or revocation
  *    +--------------+--> CLOSING
  *    |              |       |  connection closed, or server shut down
@@ -14,9 +14,8 @@
  *
  *   the server's table   until the connection is closed
  *   each call            until its context is recycled
- *   each sent message    until the transport reports it as sent
  *   server->delayed      while the session is in that list
- *   an HTTP connection   from join() to leave()
+ *   the protocol         while it sends a message, or has a connection
  *
  * "[session's lock]", and "[locked]" in the session*.c files, mean that the
  * caller holds session->lock.
@@ -31,7 +30,7 @@
 #include "server/protocol.h"
 
 enum rpcrt__session_state {
-    RPCRT__SESSION_NEW, /* waiting for the client's HELLO */
+    RPCRT__SESSION_NEW, /* waiting for the client's greeting */
     RPCRT__SESSION_UP,
     RPCRT__SESSION_CLOSING, /* accepts no more calls; the connection is about to
                                be closed */
@@ -54,7 +53,7 @@ struct rpcrt__ready {
 
 void rpcrt__ready_init(struct rpcrt__ready *ready);
 
-/* The most non-blocking calls that a native session reads before it runs them.
+/* The most non-blocking calls that a protocol should read before it runs them.
  * The next batch then reuses their memory while it is still in the CPU
  * cache. */
 #define RPCRT__READY_MAX 32u
@@ -65,7 +64,7 @@ struct rpcrt__session {
     struct rpcrt__list certified; /* in server->certified or ->unchecked */
     struct rpcrt_server *server;
     struct rpcrt__port *port; /* the port that accepted the connection */
-    const struct rpcrt__protocol *protocol;
+    const struct rpcrt__server_protocol *protocol;
     /* Half of session_bytes_max is taken, or somebody waits. Each reply reads this
      * before it locks, so keep it away from the members that each reply changes. */
     atomic_bool is_crowded;
@@ -78,10 +77,9 @@ struct rpcrt__session {
     bool process_known;
     bool
         is_unguarded_admin; /* at an operators' address that anybody can reach */
-    bool over_limit;        /* the session got no quota, so its HELLO will be
-                                  rejected */
-    atomic_uint quota;      /* enum rpcrt__quota; [server's lock] */
-    atomic_bool spare;      /* the session's current or last quota is
+    bool over_limit;   /* it got no quota, so its greeting will be rejected */
+    atomic_uint quota; /* enum rpcrt__quota; [server's lock] */
+    atomic_bool spare; /* the session's current or last quota is
                                   sessions_spare */
     atomic_bool authenticated; /* has had an authenticated call */
     atomic_bool revoked;       /* the client's certificate was revoked after the
@@ -107,7 +105,7 @@ struct rpcrt__session {
     uint32_t stream_window;     /* initial window of each stream to the client,
                                     in bytes */
     uint32_t metadata_size_max; /* for each call, in either direction */
-    uint64_t read_ns;    /* cached time for the current batch of frames; 0: the
+    uint64_t read_ns;    /* cached time for the current batch of input; 0: the
                             clock hasn't been read yet */
     uint32_t request_ms; /* base time allowed for receiving a whole request */
     uint32_t slowest_bytes_ms; /* bytes of a request that extend `request_ms` by
@@ -118,11 +116,6 @@ struct rpcrt__session {
     size_t bytes; /* bytes that calls count against session_bytes_max */
     struct rpcrt__room room;
     uint64_t n_moves; /* a logical clock that orders the streams' progress */
-    struct rpcrt_ctx *output_call; /* the call whose output a direct transport
-                                      is reading, or NULL */
-    struct rpcrt__ready
-        ready; /* a direct session's batch; belongs to the transport's thread,
-                  not to `lock` */
     struct rpcrt__list outbox;          /* calls that have output to send */
     struct rpcrt__list pending_cancels; /* calls whose cancel callback runs at
                                            the next tick */
@@ -134,8 +127,8 @@ struct rpcrt__session {
     uint64_t age_due_ns; /* when to ask the client to reconnect; once `aged`,
                             when to close the connection */
     bool aged;           /* the client has been asked to reconnect */
-    /* HTTP/1.1: once `aged`, wait for a response that can announce the end.
-     * Eviction clears this. */
+    /* Only a response can announce the connection's end, as in HTTP/1.1. So once
+     * `aged`, wait for one. Eviction clears this. */
     bool ends_in_response;
     uint64_t opened_ns;
     uint64_t received_ns;
@@ -143,6 +136,7 @@ struct rpcrt__session {
                                rpcrt__session_active_ns() */
     size_t unfinished;  /* bytes held for partly received requests */
     size_t held;        /* the part of `unfinished` not yet passed to a call */
+    size_t bodies; /* the part of `held` that counts against memory_bytes_max */
     uint64_t unfinished_ns; /* time up to which unfinished requests have kept
                                the minimum upload rate */
     uint64_t pinged_ns;     /* when the wait for a ping's response began; 0: not
@@ -169,9 +163,8 @@ void rpcrt__session_unref_many(struct rpcrt__session *session, unsigned n);
 void rpcrt__session_run(struct rpcrt__session *session,
                         struct rpcrt__ready *ready, bool more);
 
-/* Mark the session as DEAD after its connection has closed: return all slots to
- * the transport, and release all calls. Calls without an idempotency key are
- * cancelled. */
+/* Mark the session as DEAD after its connection has closed, and release all
+ * calls. Calls without an idempotency key are cancelled. */
 void rpcrt__session_kill(struct rpcrt__session *session);
 
 /* End all calls with the message `why`, accept no more, and close the
@@ -212,8 +205,7 @@ rpcrt__finish_fn rpcrt__session_finish_tasks;
 void rpcrt__session_send_replies(struct rpcrt__session *session,
                                  struct rpcrt__list *replies, bool more);
 
-/* Set a new session's first alarm, for its HELLO timeout, keepalive and maximum
- * age. */
+/* Set a new session's first alarm, for its greeting, keepalive and age. */
 void rpcrt__session_start_timers(struct rpcrt__session *session);
 
 /* Give an aged session's last call the whole grace period. [session's lock] */
@@ -233,11 +225,11 @@ void rpcrt__sessions_send_delayed(struct rpcrt_server *server);
 
 /* -- shared by the session's files [session's lock] ------------------------ */
 
-/* Have the timer send the pending output at `due_ns`, so that more frames can
- * share the message. */
+/* Have the timer send the pending output at `due_ns`, so that more of it can
+ * share a message. */
 void rpcrt__session_delay_send(struct rpcrt__session *session, uint64_t due_ns);
 
-/* Send pending output, or have the transport fetch it. */
+/* Send pending output, or have the connection's thread fetch it. */
 static inline void
 rpcrt__session_send(struct rpcrt__session *session,
                     struct rpcrt__deferred *deferred)
@@ -249,6 +241,10 @@ rpcrt__session_send(struct rpcrt__session *session,
 /* Return true if the call has output that can be sent now. */
 bool rpcrt__ctx_has_output(const struct rpcrt_ctx *ctx);
 
+/* Return the bytes of headers, messages and status that the call can send now,
+ * without what the protocol adds to them. */
+size_t rpcrt__ctx_output_size(const struct rpcrt_ctx *ctx);
+
 /* Accept no more calls, and close the connection once the client has had time to
  * read the reason. */
 void rpcrt__session_close_soon(struct rpcrt__session *session, const char *why);
@@ -256,15 +252,6 @@ void rpcrt__session_close_soon(struct rpcrt__session *session, const char *why);
 /* Add the call to session->outbox if it has output that can be sent now, and
  * remove it otherwise. */
 void rpcrt__session_refresh(struct rpcrt_ctx *ctx);
-
-/* Queue a GOAWAY, which asks the client to start no new calls. Returns false if
- * it can't be queued; the session must then end. */
-bool rpcrt__session_put_goaway(struct rpcrt__session *session,
-                               const char *text);
-
-/* The functions through which a direct transport (HTTP) opens calls and fetches
- * their output. They take the session's lock themselves. */
-extern const struct rpcrt__server_calls rpcrt__direct_calls;
 
 /* Schedule a check of the session's deadlines, keepalive and stalls for
  * `due_ns` or earlier. */
@@ -286,11 +273,11 @@ rpcrt__session_is_for_probes(const struct rpcrt__session *session)
            atomic_load(&session->server->has_main_address);
 }
 
-/* Queue an error status for the call with the id `call`. Pass RPCRT__REFUSED in
- * `flags` if the call wasn't executed. `is_busy` is as in struct rpcrt__error. This doesn't release the context.
- * Returns false if the status can't be queued; the session must then end. */
+/* Queue an error status for the call with the id `call`. Set `refused` if the call
+ * wasn't executed. `is_busy` is as in struct rpcrt__error. This doesn't release the
+ * context. Returns false if the status can't be queued; the session must then end. */
 bool rpcrt__session_fail_call(struct rpcrt__session *session, uint64_t call,
-                              uint8_t flags, enum rpcrt_code code,
+                              bool refused, enum rpcrt_code code,
                               const char *text, bool is_busy);
 
 /* -- calls, for any protocol [session's lock] ------------------------------ */

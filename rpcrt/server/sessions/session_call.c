@@ -107,7 +107,7 @@ open_stream(struct rpcrt_ctx *ctx, struct rpcrt__error *why)
                : rpcrt__error_busy(why, NO_MEMORY);
 }
 
-/* Return the time of the current batch of frames. Reading the clock is costly,
+/* Return the time of the current batch of input. Reading the clock is costly,
  * so it is read once for each batch. */
 static uint64_t
 read_ns(struct rpcrt__session *session)

@@ -67,7 +67,7 @@ rpcrt__session_new(struct rpcrt__port *port, uint64_t peer,
     session->active_ns = session->opened_ns;
     session->check_ns = RPCRT__NEVER;
     session->alarm_ns = RPCRT__NEVER;
-    session->protocol->begin(session);
+    session->protocol->init(session);
     return session;
 }
 
@@ -160,24 +160,16 @@ rpcrt__session_kill(struct rpcrt__session *session)
     pthread_mutex_lock(&session->lock);
     session->state = RPCRT__SESSION_DEAD;
     rpcrt__session_stop_timers(session);
-    rpcrt__session_set_unfinished(session, 0);
+    rpcrt__session_set_held(session, 0, 0);
     if (rpcrt__has_budget(session->server)) {
         rpcrt__budget_sent(session, 1); /* return all that is left */
     }
-    if (session->protocol->end != NULL) {
-        session->protocol->end(session);
-    }
+    session->protocol->on_closed(session);
     rpcrt__list_move(&session->pending_cancels, &deferred.notify);
     release_calls(session, &deferred);
     rpcrt__room_repay(session); /* no tick follows */
     pthread_mutex_unlock(&session->lock);
     rpcrt__deferred_run(&deferred);
-}
-
-bool
-rpcrt__session_put_goaway(struct rpcrt__session *session, const char *text)
-{
-    return session->protocol->go_away(session, text);
 }
 
 void
@@ -186,7 +178,7 @@ rpcrt__session_goaway(struct rpcrt__session *session,
 {
     pthread_mutex_lock(&session->lock);
     if (session->state == RPCRT__SESSION_UP) {
-        if (rpcrt__session_put_goaway(session, RPCRT__SHUTTING_DOWN)) {
+        if (session->protocol->go_away(session, RPCRT__SHUTTING_DOWN)) {
             rpcrt__session_send(session, deferred);
         } else {
             rpcrt__session_abort(session, "no memory for a goaway");

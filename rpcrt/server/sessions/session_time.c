@@ -103,11 +103,8 @@ check_age(struct rpcrt__session *session, uint64_t now_ns)
         rpcrt__session_abort(session, "its calls have outlived the connection");
         return RPCRT__NEVER;
     }
-    if (session->ends_in_response) {
-        session->port->transport->wake(session->port->link, session->peer,
-                                       RPCRT__WAKE_AGED);
-    } else if (!rpcrt__session_put_goaway(
-                   session, "the connection has reached its age")) {
+    if (!session->protocol->retire(session,
+                                   "the connection has reached its age")) {
         rpcrt__session_abort(session, "no memory for a goaway");
         return RPCRT__NEVER;
     }
@@ -153,10 +150,7 @@ static const char *
 find_stall(const struct rpcrt__session *session, uint64_t now_ns,
            uint64_t *next_ns)
 {
-    uint64_t unread_ns;
-    uint64_t gap_ns;
-
-    session->protocol->stalls(session, &unread_ns, &gap_ns);
+    const struct rpcrt__stalls stalls = session->protocol->stalls(session);
     const struct {
         uint64_t since_ns; /* start of the timeout; 0: not running */
         uint64_t timeout_ms;
@@ -164,8 +158,8 @@ find_stall(const struct rpcrt__session *session, uint64_t now_ns,
     } clocks[] = {
         {session->state == RPCRT__SESSION_NEW ? session->opened_ns : 0,
          RPCRT_HELLO_TIMEOUT_MS, "no HELLO in time"},
-        {unread_ns, RPCRT_STALL_TIMEOUT_MS, "the peer does not read"},
-        {gap_ns, RPCRT_STALL_TIMEOUT_MS, "a message is missing"},
+        {stalls.unread_ns, RPCRT_STALL_TIMEOUT_MS, "the peer does not read"},
+        {stalls.gap_ns, RPCRT_STALL_TIMEOUT_MS, "a message is missing"},
         {session->pinged_ns, session->server->options.keepalive_timeout_ms,
          "no sign of life"},
     };
@@ -192,8 +186,7 @@ find_stall(const struct rpcrt__session *session, uint64_t now_ns,
 
 /* Return true if the connection has transferred at least MOVING_SIZE_MIN bytes
  * since the last check. A large message takes long on a slow link, so its parts
- * count as signs of life. Returns false for a direct session, whose transport
- * reports data as it arrives. */
+ * count as signs of life. */
 static bool
 is_moving(struct rpcrt__session *session)
 {

@@ -74,13 +74,15 @@ on_warning(void *arg, const char *line, bool handshake)
     atomic_fetch_add(&server->warnings, 1);
 }
 
-struct rpcrt__server_link_options
+struct rpcrt__rep_options
 link_server_options(void)
 {
-    return (struct rpcrt__server_link_options){
+    return (struct rpcrt__rep_options){
         .receiving_min = 4,
         .slots_max = 64,
         .message_size_max = LINK_MESSAGE_MAX,
+        .on_request = on_request,
+        .on_sent = on_sent,
     };
 }
 
@@ -98,17 +100,15 @@ identity(bool server)
 
 void
 link_server_start(struct link_server *server, const char *transport,
-                  const struct rpcrt__server_link_options *options)
+                  const struct rpcrt__rep_options *options)
 {
     static const struct rpcrt__server_link_events events = {
         .on_peer = on_peer,
         .on_peer_gone = on_peer_gone,
-        .on_request = on_request,
-        .on_sent = on_sent,
         .on_warning = on_warning,
     };
     static int number;
-    struct rpcrt__server_link_options usual = link_server_options();
+    struct rpcrt__rep_options usual = link_server_options();
     struct rpcrt__error error;
     char address[64];
     memset(server, 0, sizeof(*server));

@@ -53,11 +53,11 @@ struct link_client {
 };
 
 /* Options with which everything above works. */
-struct rpcrt__server_link_options link_server_options(void);
+struct rpcrt__rep_options link_server_options(void);
 
 /* Open and listen; `options` may be NULL. */
 void link_server_start(struct link_server *server, const char *transport,
-                       const struct rpcrt__server_link_options *options);
+                       const struct rpcrt__rep_options *options);
 /* Reply to what is held, newest first. */
 void link_server_reply_all(struct link_server *server);
 void link_server_stop(struct link_server *server);

@@ -33,7 +33,7 @@ Test(link, round_trips_keep_every_byte, .timeout = 60)
  */
 Test(link, all_slots_can_be_held_at_once, .timeout = 60)
 {
-    struct rpcrt__server_link_options options = link_server_options();
+    struct rpcrt__rep_options options = link_server_options();
     options.receiving_min = 2;
     options.slots_max = LINK_SLOTS + 2;
     OVER_EACH(transport)
@@ -58,7 +58,7 @@ Test(link, all_slots_can_be_held_at_once, .timeout = 60)
 
 Test(link, too_large_a_request_ends_its_connection_only, .timeout = 60)
 {
-    struct rpcrt__server_link_options options = link_server_options();
+    struct rpcrt__rep_options options = link_server_options();
     options.message_size_max = 1000;
     OVER_EACH(transport)
     {
@@ -76,7 +76,7 @@ Test(link, too_large_a_request_ends_its_connection_only, .timeout = 60)
 
 Test(link, too_large_a_reply_ends_the_connection, .timeout = 60)
 {
-    struct rpcrt__server_link_options options = link_server_options();
+    struct rpcrt__rep_options options = link_server_options();
     options.message_size_max = LINK_MESSAGE_MAX + 1;
     OVER_EACH(transport)
     {
@@ -90,7 +90,7 @@ Test(link, too_large_a_reply_ends_the_connection, .timeout = 60)
 
 Test(link, forgotten_slot_receives_again, .timeout = 60)
 {
-    struct rpcrt__server_link_options options = link_server_options();
+    struct rpcrt__rep_options options = link_server_options();
     options.receiving_min = 1;
     options.slots_max = 1;
     OVER_EACH(transport)
@@ -190,7 +190,7 @@ Test(link, refused_client_goes_down, .timeout = 60)
 /* Replies to a peer that is gone are dropped, and their slots receive again. */
 Test(link, slots_of_a_client_that_went_receive_again, .timeout = 60)
 {
-    struct rpcrt__server_link_options options = link_server_options();
+    struct rpcrt__rep_options options = link_server_options();
     options.slots_max = LINK_SLOTS + options.receiving_min;
     OVER_EACH(transport)
     {

@@ -310,7 +310,7 @@ static enum rpcrt_code
 try_listen(const char *address, struct rpcrt__error *error,
            struct rpcrt__server_link **ret_link)
 {
-    struct rpcrt__server_link_options options = link_server_options();
+    struct rpcrt__rep_options options = link_server_options();
     char bound[RPCRT_ADDRESS_SIZE];
     enum rpcrt_code code =
         rpcrt__server_link_new(&options, &idle, NULL, error, ret_link);

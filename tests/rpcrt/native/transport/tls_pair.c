@@ -172,13 +172,13 @@ tls_pair_start(struct tls_pair *pair, const struct rpcrt_tls *tls)
     static const struct rpcrt__server_link_events events = {
         .on_peer = server_peer,
         .on_peer_gone = server_peer_gone,
-        .on_request = server_request,
-        .on_sent = server_sent,
         .on_warning = server_warning};
-    static const struct rpcrt__server_link_options options = {
+    static const struct rpcrt__rep_options options = {
         .receiving_min = 4,
         .slots_max = 256,
-        .message_size_max = MESSAGE_SIZE_MAX};
+        .message_size_max = MESSAGE_SIZE_MAX,
+        .on_request = server_request,
+        .on_sent = server_sent};
     const char *address = "tcp://127.0.0.1:0";
     struct rpcrt__error error;
 
