@@ -230,14 +230,15 @@ fill_output_data(struct rpcrt_ctx *ctx, struct rpcrt__call_output *output)
     struct rpcrt__data *data = &output->data;
 
     if (!rpcrt__ctx_server_streams(ctx)) {
-        if (ctx->reply_ready && ctx->result.code == RPCRT_OK) {
-            data->starts = !ctx->out_started;
+        if (rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY) &&
+            ctx->result.code == RPCRT_OK) {
+            data->starts = !rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_STARTED);
             data->message_size = ctx->out_size;
             data->size = ctx->out_size - ctx->out_sent;
             data->bytes = ctx->out + ctx->out_sent;
             output->share = ctx->arena.share;
         }
-        return ctx->reply_ready;
+        return rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY);
     }
     output->piece = rpcrt__outflow_next(&ctx->stream->out);
     if (output->piece != NULL) {
@@ -247,7 +248,8 @@ fill_output_data(struct rpcrt_ctx *ctx, struct rpcrt__call_output *output)
         data->bytes = output->piece->bytes + output->piece->done;
         output->share = output->piece->share;
     }
-    return ctx->reply_ready && rpcrt__list_empty(&ctx->stream->out.pieces);
+    return rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY) &&
+           rpcrt__list_empty(&ctx->stream->out.pieces);
 }
 
 static void
@@ -301,7 +303,9 @@ consume_output(const struct rpcrt__call_output *output,
         rpcrt__stream_drained(ctx->stream, writable);
         ctx->session->active_ns = rpcrt__now_ns();
     } else if (output->data.size > 0) {
-        ctx->out_started = ctx->out_started || output->n_taken > 0;
+        if (output->n_taken > 0) {
+            ctx->reply_stage = RPCRT__REPLY_STARTED;
+        }
         ctx->out_sent += output->n_taken;
         rpcrt__room_note_sent(&ctx->session->room, output->n_taken);
     }

@@ -72,6 +72,14 @@ enum rpcrt__headers_state {
     RPCRT__HEADERS_DONE  /* sent, or there were none */
 };
 
+/* How far a call's reply and status have come, in order. */
+enum rpcrt__reply_stage : uint8_t {
+    RPCRT__REPLY_PENDING, /* the handler may be writing them, without the lock */
+    RPCRT__REPLY_CHARGED, /* ctx->charged counts the reply, not the request */
+    RPCRT__REPLY_READY,   /* they may be sent */
+    RPCRT__REPLY_STARTED  /* a part of the single reply has been sent */
+};
+
 /* Bits of ctx->steps. They can be set in any order, because another thread may
  * finish the call before the handler returns. */
 enum rpcrt__step {
@@ -152,7 +160,6 @@ struct rpcrt_ctx {
                           scheduled */
     bool released;
     bool is_output_lent;        /* the protocol reads it without the lock */
-    bool holds_reply;           /* `charged` is that of the reply */
     bool may_hold_worker;       /* its finished reply may wait for room */
     atomic_bool ends_at_drain;  /* set by rpcrt_ctx_end_at_drain() */
     atomic_bool ended_by_drain; /* so a drain has cancelled it, unreleased */
@@ -179,10 +186,9 @@ struct rpcrt_ctx {
     uint8_t *out; /* the serialized reply */
     uint32_t out_size;
     uint32_t out_sent;
-    bool out_started;
+    enum rpcrt__reply_stage reply_stage;
     bool transport_full; /* the HTTP transport accepts no more of this call's
                            data for now */
-    bool reply_ready;    /* `out` and `status` are ready to be sent */
     uint32_t status_size;
     uint8_t *status;                   /* see wire/status.h; NULL: OK without
                         trailers, or out of memory */
@@ -222,12 +228,21 @@ rpcrt__ctx_streams(const struct rpcrt_ctx *ctx)
     return rpcrt__ctx_client_streams(ctx) || rpcrt__ctx_server_streams(ctx);
 }
 
-/* Return the bytes of the single reply that remain to be sent. Until it is ready,
- * the handler may be writing it without the lock. [session's lock] */
+/* [session's lock] */
+static inline bool
+rpcrt__ctx_has_reached(const struct rpcrt_ctx *ctx,
+                       enum rpcrt__reply_stage stage)
+{
+    return ctx->reply_stage >= stage;
+}
+
+/* Return the bytes of the single reply that are ready to be sent. [session's lock] */
 static inline size_t
 rpcrt__ctx_reply_left(const struct rpcrt_ctx *ctx)
 {
-    return ctx->reply_ready ? ctx->out_size - ctx->out_sent : 0;
+    return rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY)
+               ? ctx->out_size - ctx->out_sent
+               : 0;
 }
 
 /* Set the call's error code and message, like rpcrt_ctx_fail() but with a

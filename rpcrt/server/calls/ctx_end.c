@@ -179,8 +179,9 @@ detach(struct rpcrt_ctx *ctx, bool is_timeout)
     rpcrt__list_remove(&ctx->live);
     rpcrt__list_remove(&ctx->outbox);
     session->n_live--;
-    rpcrt__room_remove_reply(&session->room,
-                             ctx->holds_reply ? ctx->charged : 0);
+    rpcrt__room_remove_reply(
+        &session->room,
+        rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_CHARGED) ? ctx->charged : 0);
     rpcrt__session_charge(ctx, &ctx->charged, 0);
     if (ctx->unfinished > 0) {
         rpcrt__ctx_set_unfinished(ctx, 0);

@@ -205,15 +205,13 @@ rpcrt__ctx_take(struct rpcrt__session *session, struct rpcrt__intake *intake)
     ctx->released = false;
     clear_callbacks(ctx);
     ctx->charged = 0;
-    ctx->holds_reply = false;
     ctx->may_hold_worker = false;
     clear_result(ctx);
     ctx->out = NULL;
     ctx->out_size = 0;
     ctx->out_sent = 0;
-    ctx->out_started = false;
+    ctx->reply_stage = RPCRT__REPLY_PENDING;
     ctx->transport_full = false;
-    ctx->reply_ready = false;
     ctx->status = NULL;
     return ctx;
 }

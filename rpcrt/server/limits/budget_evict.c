@@ -28,7 +28,8 @@
 static bool
 awaits_client(const struct rpcrt_ctx *ctx)
 {
-    return ctx->unfinished > 0 || ctx->reply_ready ||
+    return ctx->unfinished > 0 ||
+           rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY) ||
            (ctx->handled && ctx->may_hold_worker) ||
            (ctx->stream != NULL && ctx->stream->out.queued > 0);
 }

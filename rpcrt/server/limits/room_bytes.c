@@ -130,7 +130,8 @@ end_calls(struct rpcrt__session *session, size_t size, size_t kept,
         struct rpcrt_ctx *ctx = RPCRT__ELEMENT(node, struct rpcrt_ctx, live);
 
         node = node->prev;
-        if ((ctx->holds_reply && ctx->charged > size) ||
+        if ((rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_CHARGED) &&
+             ctx->charged > size) ||
             (ctx->stream != NULL && ctx->stream->out.queued > size)) {
             rpcrt__session_evict(ctx, deferred);
             rpcrt__session_delay_send(session, 0);

@@ -29,7 +29,9 @@ check_calls(const struct rpcrt__session *session)
     RPCRT__EACH(struct rpcrt_ctx, ctx, live, &session->live)
     {
         bytes += bytes_of(ctx);
-        replies += ctx->holds_reply ? ctx->charged : 0;
+        replies += rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_CHARGED)
+                       ? ctx->charged
+                       : 0;
         queued += ctx->stream != NULL ? ctx->stream->queued : 0;
         stalled += ctx->stall.bytes;
     }

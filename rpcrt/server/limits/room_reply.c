@@ -15,7 +15,9 @@ reply_ahead(const struct rpcrt_ctx *ctx)
 
     RPCRT__EACH(struct rpcrt_ctx, each, live, &ctx->session->live)
     {
-        size_t size = each->holds_reply ? each->charged : 0;
+        size_t size = rpcrt__ctx_has_reached(each, RPCRT__REPLY_CHARGED)
+                          ? each->charged
+                          : 0;
 
         if (each->stream != NULL && each->stream->out.queued > 0) {
             size = each->stream->last_size;

@@ -31,9 +31,11 @@ rpcrt__ctx_has_output(const struct rpcrt_ctx *ctx)
         return true;
     }
     return !ctx->transport_full &&
-           (stream == NULL ? ctx->reply_ready
-                           : rpcrt__outflow_ready(&stream->out, false) ||
-                                 (ctx->reply_ready && !is_held_back(ctx)));
+           (stream == NULL
+                ? rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY)
+                : rpcrt__outflow_ready(&stream->out, false) ||
+                      (rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY) &&
+                       !is_held_back(ctx)));
 }
 
 size_t
@@ -41,7 +43,10 @@ rpcrt__ctx_output_size(const struct rpcrt_ctx *ctx)
 {
     size_t size = rpcrt__ctx_reply_left(ctx);
 
-    size += ctx->reply_ready && ctx->status != NULL ? ctx->status_size : 0;
+    size +=
+        rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY) && ctx->status != NULL
+            ? ctx->status_size
+            : 0;
     if (ctx->headers_state == RPCRT__HEADERS_DUE) {
         size += ctx->headers.encoded_size;
     }
@@ -97,7 +102,7 @@ charge(struct rpcrt__session *session, struct rpcrt_ctx *ctx,
                                    size - ctx->charged, deferred)) {
         return false;
     }
-    ctx->holds_reply = true;
+    ctx->reply_stage = RPCRT__REPLY_CHARGED;
     rpcrt__room_add_reply(&session->room, size);
     rpcrt__session_charge(ctx, &ctx->charged, size);
     if (session->room.n_claims > 0) {
@@ -125,7 +130,7 @@ queue(struct rpcrt_ctx *ctx, struct rpcrt__deferred *deferred)
     }
     if (charge(session, ctx, deferred)) {
         rpcrt__ctx_close_headers(ctx);
-        ctx->reply_ready = true;
+        ctx->reply_stage = RPCRT__REPLY_READY;
         rpcrt__session_refresh(ctx);
         return;
     }
