@@ -153,12 +153,7 @@ set_error(struct rpcrt_ctx *ctx, enum rpcrt_code code, const char *format,
     }
     rpcrt__error_format(&ctx->result, format, args);
     mask_invalid_bytes(ctx->result.text);
-    /* Drop the details and the log text of any earlier failure. */
-    ctx->details = NULL;
-    ctx->details_size = 0;
-    ctx->log_text = NULL;
-    ctx->copy_failed = false;
-    ctx->origin = RPCRT_ORIGIN_HANDLER;
+    ctx->failure = (struct rpcrt__ctx_failure){};
     ctx->result.code = code; /* details that are added later copy this code */
 }
 

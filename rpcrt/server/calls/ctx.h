@@ -66,7 +66,7 @@ struct rpcrt__callback {
 };
 
 /* The state of the response headers. */
-enum rpcrt__headers_state {
+enum rpcrt__headers_state : uint8_t {
     RPCRT__HEADERS_OPEN, /* the handler may add more */
     RPCRT__HEADERS_DUE,  /* complete, and waiting to be sent */
     RPCRT__HEADERS_DONE  /* sent, or there were none */
@@ -90,8 +90,82 @@ enum rpcrt__step {
                                  the handler's thread recycles the context */
 };
 
+/* The next four structs are cleared as a whole when a call opens, so zero must be
+ * each member's initial value. */
+
+/* What the client has sent. The session writes it before the handler starts. */
+struct rpcrt__ctx_input {
+    uint8_t *bytes; /* the serialized request, in the arena */
+    uint32_t size;
+    uint32_t got;              /* bytes received so far */
+    ProtobufCMessage *message; /* the request, if unpacked for a prefetch */
+    uint64_t started_ns;
+    uint64_t complete_by_ns; /* deadline for receiving the whole request */
+    uint16_t json;           /* enum rpcrt__json; 0: binary protobuf */
+    uint8_t stamp_flags;     /* as in struct rpcrt__call_open */
+    bool is_probe;           /* /healthz or /readyz has made the call */
+    uint64_t stamp;          /* valid with RPCRT__STAMPED */
+    const char *user_agent;  /* HTTP's, which isn't in ctx->metadata; or NULL */
+    /* With RPCRT__JSON_ROUTE: the REST route's converter, and the one field of
+     * the reply to send, or NULL. */
+    const struct rpcrt__transcoder *transcoder;
+    const ProtobufCFieldDescriptor *reply_field;
+};
+
+/* What the queue, the interceptors and the handler have made of the call. */
+struct rpcrt__ctx_handling {
+    ProtobufCMessage *reply;
+    struct rpcrt__slot *slots; /* allocations of rpcrt_ctx_slot() */
+    /* the idempotency cache's RUNNING entry that this call created, or NULL */
+    struct rpcrt__idempotency_entry *key_entry;
+    uint64_t queued_ns;        /* when it began to wait for the executor */
+    unsigned n_intercepted;    /* interceptors whose end() must be called */
+    enum rpcrt_code admission; /* the result of rpcrt__ctx_admit() */
+    /* The code of the program's last rpcrt_ctx_fail(). The call fails with it
+     * even if the program returns OK. */
+    enum rpcrt_code stated;
+    uint8_t build_code; /* the error of the builder that failed last, or OK */
+    bool admission_checked; /* rpcrt__ctx_admit() has run */
+    bool is_shed;           /* turns.c has rejected the call */
+    bool is_rejected;       /* an interceptor has */
+    bool refused;           /* report to the client that the call didn't run */
+    bool is_sealed;         /* interceptors' end() is running */
+    bool holds_events; /* a stream callback is due once the handler returns */
+    bool has_woken_for_drain; /* a wait has returned since a drain began */
+};
+
+/* What goes with the error in ctx->result. Each new error clears this too. */
+struct rpcrt__ctx_failure {
+    const char *log_text; /* logged instead of the error's text, or NULL */
+    const uint8_t *details;
+    size_t details_size;
+    enum rpcrt_origin origin;
+    /* rpcrt_ctx_copy_message() has set the error, which rpcrt_ctx_no_memory()
+     * must not overwrite. */
+    bool copy_failed;
+};
+static_assert(RPCRT_OK == 0 && RPCRT_ORIGIN_HANDLER == 0);
+
+/* What the protocol sends, and how far it has come. */
+struct rpcrt__ctx_output {
+    uint8_t *bytes; /* the serialized single reply */
+    uint32_t size;
+    uint32_t sent;
+    /* See wire/status.h. NULL: OK without trailers, or out of memory. */
+    uint8_t *status;
+    uint32_t status_size;
+    uint16_t http_status; /* from rpcrt_ctx_set_http_status(), or 0 */
+    enum rpcrt__reply_stage stage;
+    enum rpcrt__headers_state headers_state;
+    bool flushes_headers; /* rpcrt_ctx_send_headers() made the headers due */
+    bool may_hold_worker; /* the finished reply may wait for room */
+    bool is_paused;       /* the protocol accepts no more data for now */
+};
+
 struct rpcrt_ctx {
     struct rpcrt__parent parent; /* deadline and cancellation; must be first */
+
+    /* -- as long as the context. The nodes are unlinked in the pool. -- */
     struct rpcrt__task task;   /* runs the handler; then links queued replies */
     struct rpcrt__list pooled; /* in server->pool, intake->spare or a list to
                                   recycle */
@@ -103,100 +177,58 @@ struct rpcrt_ctx {
     struct rpcrt__heapnode orphan;  /* in server->orphans */
     struct rpcrt__idnode by_id;     /* in session->calls until released */
     struct rpcrt_server *server;
-    struct rpcrt__session *session; /* holds a reference */
-    struct rpcrt__served *served;   /* the method and its handler */
     struct rpcrt__arena arena;
-    struct rpcrt__metadata metadata; /* request headers */
-    const char *user_agent; /* HTTP's, which isn't in `metadata`; or NULL */
+
+    /* -- until the next call, so that a late second reply is detected -- */
+    struct rpcrt__served *served; /* the method and its handler */
+    pthread_t handler;            /* the thread that runs the handler */
+    atomic_uint steps;            /* enum rpcrt__step */
+
+    /* -- one call -- */
+    struct rpcrt__session *session; /* holds a reference */
+    struct rpcrt__stream *stream;   /* NULL for a unary call */
+    struct rpcrt__ctx_input input;
+    struct rpcrt__ctx_handling handling;
+    struct rpcrt__ctx_failure failure;
+    struct rpcrt__ctx_output output;
+    struct rpcrt__metadata metadata;       /* request headers */
     struct rpcrt__metadata headers;        /* response headers */
     struct rpcrt__metadata reply_metadata; /* response trailers */
-    enum rpcrt__headers_state headers_state;
-    uint16_t http_status; /* from rpcrt_ctx_set_http_status(), or 0 */
-    bool flushes_headers; /* rpcrt_ctx_send_headers() made the headers due */
-    struct rpcrt__stream *stream; /* NULL for a unary call */
-    uint64_t started_ns;
-    uint64_t complete_by_ns; /* deadline for receiving the whole request */
 
-    uint8_t *request; /* the serialized request, in the arena */
-    uint32_t request_size;
-    uint32_t request_got;      /* bytes received so far */
-    ProtobufCMessage *message; /* the request, if unpacked for a prefetch */
-    ProtobufCMessage *reply;
-    unsigned n_intercepted;    /* interceptors whose end() must be called */
-    enum rpcrt_code admission; /* the result of rpcrt__ctx_admit() */
-    bool admission_checked;    /* rpcrt__ctx_admit() has run */
-    atomic_bool authenticated; /* set by rpcrt_ctx_keep_place() */
-    bool is_probe;             /* /healthz or /readyz has made the call */
-    bool is_shed;              /* turns.c has rejected the call */
-    bool is_rejected;          /* an interceptor has */
-    bool is_sealed;            /* interceptors' end() is running */
-    bool is_reporting;    /* a report waits for the ender; [session's lock] */
-    atomic_uint observed; /* see chain.h */
-    bool refused;         /* report to the client that the call didn't run */
-    struct rpcrt__turn turn;
-    uint64_t queued_ns;        /* when it began to wait for the executor */
-    struct rpcrt__slot *slots; /* allocations of rpcrt_ctx_slot() */
+    /* -- one call, but any thread may use them -- */
     /* From rpcrt_ctx_set_trace() and _set_caller(), or NULL. A logger may read
      * them while the handler runs. */
     _Atomic(const struct rpcrt_trace *) trace;
     _Atomic(const char *) caller;
-    uint16_t json;        /* enum rpcrt__json; 0: binary protobuf */
-    uint8_t stamp_flags;  /* as in struct rpcrt__call_open */
-    atomic_bool is_lossy; /* a REST route's request may have lost data */
-    /* the REST route's converter; only with RPCRT__JSON_ROUTE */
-    const struct rpcrt__transcoder *transcoder;
-    /* the one field of the reply to send, or NULL; only with
-     * RPCRT__JSON_ROUTE */
-    const ProtobufCFieldDescriptor *reply_field;
-    struct rpcrt__idempotency_entry
-        *key_entry; /* the idempotency cache's RUNNING entry that this call
-                       created, or NULL */
-
-    atomic_uint steps; /* enum rpcrt__step; not reset in the pool, so that a
-                          late second reply is detected */
-    pthread_t handler; /* the thread that runs the handler */
-    bool holds_events; /* a stream callback is due once the handler returns */
-    bool handled;      /* the handler is done with the call, or hasn't been
-                          scheduled */
-    bool released;
-    bool is_output_lent;        /* the protocol reads it without the lock */
-    bool may_hold_worker;       /* its finished reply may wait for room */
+    atomic_uint observed;       /* see chain.h */
+    atomic_bool authenticated;  /* set by rpcrt_ctx_keep_place() */
+    atomic_bool is_lossy;       /* a REST route's request may have lost data */
     atomic_bool ends_at_drain;  /* set by rpcrt_ctx_end_at_drain() */
     atomic_bool ended_by_drain; /* so a drain has cancelled it, unreleased */
-    bool is_drain_announced;    /* `on_drain` has been scheduled */
-    bool has_woken_for_drain;   /* a wait has returned since a drain began */
+
+    /* -- who still uses the call: see rpcrt__ctx_settle(). [session's lock] -- */
+    bool handled; /* the handler is done with it, or hasn't been scheduled */
+    bool released;
+    bool is_output_lent; /* the protocol reads the output without the lock */
+    bool is_reporting;   /* a report waits for the ender */
+    bool is_drain_announced; /* `on_drain` has been scheduled */
     struct rpcrt__callback on_cancel;
-    size_t charged; /* this call's share of session->bytes */
+    struct rpcrt__callback on_drain;
+
+    /* -- its shares of the limits, which it returns before it is recycled -- */
+    struct rpcrt__turn turn;
+    size_t charged; /* of session->bytes */
     struct rpcrt__stall stall;
     size_t unfinished; /* bytes received of an incomplete message, plus 1; 0: no
                           message is incomplete */
     atomic_size_t budgeted; /* bytes counted against memory_bytes_max */
     size_t arena_budgeted; /* the arena's part of them; its owner writes this */
 
-    struct rpcrt__error result; /* status code and error message */
-    const char *log_text;       /* logged instead of result.text, or NULL */
-    enum rpcrt_code stated; /* by the program's last rpcrt_ctx_fail(); the call
-                               fails with it even if the program returns OK */
-    bool copy_failed;       /* rpcrt_ctx_copy_message() has set `result`, which
-                           rpcrt_ctx_no_memory() must not overwrite */
-    uint8_t build_code; /* the error of the builder that failed last, or OK */
-    enum rpcrt_origin origin;
-    const uint8_t *details;
-    size_t details_size;
-    uint8_t *out; /* the serialized reply */
-    uint32_t out_size;
-    uint32_t out_sent;
-    enum rpcrt__reply_stage reply_stage;
-    bool transport_full; /* the HTTP transport accepts no more of this call's
-                           data for now */
-    uint32_t status_size;
-    uint8_t *status;                   /* see wire/status.h; NULL: OK without
-                        trailers, or out of memory */
-    uint64_t stamp;                    /* valid with RPCRT__STAMPED */
+    /* -- large or rarely used, and so never cleared as a whole -- */
+    struct rpcrt__error result;        /* status code and error message */
     char call_id[RPCRT__CALL_ID_SIZE]; /* empty until first used */
     /* runs on_cancel on the program's own event loop (event_loop.c) */
     struct rpcrt__task on_cancel_task;
-    struct rpcrt__callback on_drain;
     struct rpcrt__task on_drain_task;
 };
 
@@ -251,7 +283,7 @@ void rpcrt__ctx_fail(struct rpcrt_ctx *ctx, enum rpcrt_code code,
                      const char *format, va_list args) RPCRT_PRINTF(3, 0);
 
 /* The call of this thread's last rpcrt_ctx_fail(). A message hook checks it, because
- * on a stream another thread may write `stated`. */
+ * on a stream another thread may write `handling.stated`. */
 extern _Thread_local const struct rpcrt_ctx *rpcrt__failed_here;
 
 /* Set the error of a library function, from which the program may recover: the call

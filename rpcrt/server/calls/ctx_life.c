@@ -137,30 +137,36 @@ intake_next(struct rpcrt_server *server, struct rpcrt__intake *intake)
                         : RPCRT__ELEMENT(node, struct rpcrt_ctx, pooled);
 }
 
-static void
-clear_result(struct rpcrt_ctx *ctx)
-{
-    ctx->result.code = RPCRT_OK;
-    ctx->result.text[0] = '\0';
-    ctx->log_text = NULL;
-    ctx->result.is_busy = false;
-    ctx->stated = RPCRT_OK;
-    ctx->copy_failed = false;
-    ctx->build_code = RPCRT_OK;
-    ctx->origin = RPCRT_ORIGIN_HANDLER;
-    ctx->details = NULL;
-    ctx->details_size = 0;
-}
-
 /* A recycled context's callbacks are idle already. */
 static void
-clear_callbacks(struct rpcrt_ctx *ctx)
+reset(struct rpcrt_ctx *ctx)
 {
-    ctx->on_cancel.fn = NULL;
-    ctx->on_drain.fn = NULL;
+    rpcrt__parent_init(&ctx->parent);
+    ctx->parent.call_id = rpcrt__ctx_call_id;
+    ctx->served = NULL;
+    ctx->input = (struct rpcrt__ctx_input){};
+    ctx->handling = (struct rpcrt__ctx_handling){};
+    ctx->failure = (struct rpcrt__ctx_failure){};
+    ctx->output = (struct rpcrt__ctx_output){};
+    rpcrt__metadata_init(&ctx->metadata, &ctx->arena);
+    rpcrt__metadata_init(&ctx->headers, &ctx->arena);
+    rpcrt__metadata_init(&ctx->reply_metadata, &ctx->arena);
+    atomic_init(&ctx->trace, NULL);
+    atomic_init(&ctx->caller, NULL);
+    atomic_init(&ctx->observed, 0);
+    atomic_store_explicit(&ctx->authenticated, false, memory_order_relaxed);
+    atomic_init(&ctx->is_lossy, false);
     atomic_init(&ctx->ends_at_drain, false);
     atomic_init(&ctx->ended_by_drain, false);
-    ctx->has_woken_for_drain = false;
+    ctx->handled = true; /* cleared when the handler is scheduled */
+    ctx->released = false;
+    ctx->on_cancel.fn = NULL;
+    ctx->on_drain.fn = NULL;
+    ctx->charged = 0;
+    ctx->result.code = RPCRT_OK;
+    ctx->result.text[0] = '\0';
+    ctx->result.is_busy = false;
+    ctx->call_id[0] = '\0';
 }
 
 struct rpcrt_ctx *
@@ -173,46 +179,7 @@ rpcrt__ctx_take(struct rpcrt__session *session, struct rpcrt__intake *intake)
     }
     intake->n_taken++;
     ctx->session = session;
-    ctx->served = NULL;
-    rpcrt__parent_init(&ctx->parent);
-    ctx->parent.call_id = rpcrt__ctx_call_id;
-    ctx->call_id[0] = '\0';
-    rpcrt__metadata_init(&ctx->metadata, &ctx->arena);
-    ctx->user_agent = NULL;
-    rpcrt__metadata_init(&ctx->headers, &ctx->arena);
-    rpcrt__metadata_init(&ctx->reply_metadata, &ctx->arena);
-    ctx->headers_state = RPCRT__HEADERS_OPEN;
-    atomic_init(&ctx->is_lossy, false);
-    ctx->http_status = 0;
-    ctx->flushes_headers = false;
-    ctx->request = NULL;
-    ctx->request_got = 0;
-    ctx->message = NULL;
-    ctx->reply = NULL;
-    ctx->refused = false;
-    ctx->n_intercepted = 0;
-    ctx->admission_checked = false;
-    atomic_store_explicit(&ctx->authenticated, false, memory_order_relaxed);
-    ctx->slots = NULL;
-    ctx->is_shed = false;
-    ctx->is_rejected = false;
-    atomic_init(&ctx->observed, 0);
-    atomic_init(&ctx->trace, NULL);
-    atomic_init(&ctx->caller, NULL);
-    ctx->json = 0;
-    ctx->key_entry = NULL;
-    ctx->handled = true; /* cleared when the handler is scheduled */
-    ctx->released = false;
-    clear_callbacks(ctx);
-    ctx->charged = 0;
-    ctx->may_hold_worker = false;
-    clear_result(ctx);
-    ctx->out = NULL;
-    ctx->out_size = 0;
-    ctx->out_sent = 0;
-    ctx->reply_stage = RPCRT__REPLY_PENDING;
-    ctx->transport_full = false;
-    ctx->status = NULL;
+    reset(ctx);
     return ctx;
 }
 

@@ -551,7 +551,7 @@ reply_to_waiters(struct rpcrt__list *waiting,
             RPCRT__ELEMENT(node, struct rpcrt_ctx, task.node);
 
         if (replay(other, cached) == RPCRT__IDEMPOTENCY_REPLAY) {
-            other->refused = refused;
+            other->handling.refused = refused;
             rpcrt__ctx_complete(other);
         } else {
             rpcrt__ctx_serialize(other, other->result.code);

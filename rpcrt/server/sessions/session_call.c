@@ -183,7 +183,6 @@ fill(struct rpcrt_ctx *ctx, const struct rpcrt__call_open *open,
     }
     ctx->request_got = open->data_size;
     ctx->request_size = open->message_size;
-    ctx->started_ns = 0;
     ctx->parent.deadline_ns = RPCRT__NEVER;
     ctx->complete_by_ns = RPCRT__NEVER;
     if (open->timeout_ms != 0 || open->deadline_ns != 0 ||
