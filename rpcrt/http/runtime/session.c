@@ -199,7 +199,7 @@ resume_output(struct rpcrt__http_session *session, uint64_t call)
     pthread_mutex_lock(&session->base.lock);
     ctx = rpcrt__session_find_call(&session->base, call);
     if (ctx != NULL) {
-        ctx->transport_full = false;
+        ctx->output.is_paused = false;
         rpcrt__session_refresh(ctx);
     }
     pthread_mutex_unlock(&session->base.lock);
@@ -233,9 +233,9 @@ fill_output_data(struct rpcrt_ctx *ctx, struct rpcrt__call_output *output)
         if (rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY) &&
             ctx->result.code == RPCRT_OK) {
             data->starts = !rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_STARTED);
-            data->message_size = ctx->out_size;
-            data->size = ctx->out_size - ctx->out_sent;
-            data->bytes = ctx->out + ctx->out_sent;
+            data->message_size = ctx->output.size;
+            data->size = ctx->output.size - ctx->output.sent;
+            data->bytes = ctx->output.bytes + ctx->output.sent;
             output->share = ctx->arena.share;
         }
         return rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY);
@@ -259,28 +259,28 @@ fill_output(struct rpcrt_ctx *ctx, struct rpcrt__call_output *output)
         (struct rpcrt__call_output){.ctx = ctx, .data.call = ctx->by_id.id};
     output->is_lossy = atomic_load(&ctx->is_lossy);
     ctx->is_output_lent = true;
-    if (ctx->headers_state == RPCRT__HEADERS_DUE) {
-        ctx->headers_state = RPCRT__HEADERS_DONE;
+    if (ctx->output.headers_state == RPCRT__HEADERS_DUE) {
+        ctx->output.headers_state = RPCRT__HEADERS_DONE;
         output->headers = &ctx->headers;
-        output->http_status = ctx->http_status;
-        output->flushes_headers = ctx->flushes_headers;
+        output->http_status = ctx->output.http_status;
+        output->flushes_headers = ctx->output.flushes_headers;
     }
     if (ctx->stream != NULL &&
         (ctx->stream->asks_for_body || rpcrt__inflow_owes(&ctx->stream->in))) {
         ctx->stream->asks_for_body = false;
         output->window = rpcrt__inflow_grant(&ctx->stream->in);
     }
-    output->data.ends = !ctx->transport_full && fill_output_data(ctx, output);
+    output->data.ends = !ctx->output.is_paused && fill_output_data(ctx, output);
     if (!output->data.ends) {
         return;
     }
-    if (ctx->status != NULL) {
-        rpcrt__read_status(ctx->status, &output->status);
+    if (ctx->output.status != NULL) {
+        rpcrt__read_status(ctx->output.status, &output->status);
     } else {
         output->status.code = (uint8_t)ctx->result.code;
-        output->status.origin = (uint8_t)ctx->origin;
+        output->status.origin = (uint8_t)ctx->failure.origin;
     }
-    output->status.refused = ctx->refused;
+    output->status.refused = ctx->handling.refused;
 }
 
 /* Advance a call past the output->n_taken bytes that the transport has
@@ -304,12 +304,12 @@ consume_output(const struct rpcrt__call_output *output,
         ctx->session->active_ns = rpcrt__now_ns();
     } else if (output->data.size > 0) {
         if (output->n_taken > 0) {
-            ctx->reply_stage = RPCRT__REPLY_STARTED;
+            ctx->output.stage = RPCRT__REPLY_STARTED;
         }
-        ctx->out_sent += output->n_taken;
+        ctx->output.sent += output->n_taken;
         rpcrt__room_note_sent(&ctx->session->room, output->n_taken);
     }
-    ctx->transport_full = ctx->transport_full || !whole;
+    ctx->output.is_paused = ctx->output.is_paused || !whole;
     if (!ctx->released && whole && output->data.ends) {
         rpcrt__ctx_release(ctx, NULL, deferred);
     } else if (!ctx->released) {

@@ -16,8 +16,9 @@ struct rpcrt__cached_reply
 rpcrt__cached_from_call(struct rpcrt_ctx *ctx)
 {
     struct rpcrt__cached_reply cached = {.code = ctx->result.code,
-                                         .origin = ctx->origin,
-                                         .http_status = ctx->http_status};
+                                         .origin = ctx->failure.origin,
+                                         .http_status =
+                                             ctx->output.http_status};
     uint8_t *headers = NULL;
 
     if (ctx->headers.n_entries > 0) {
@@ -30,12 +31,12 @@ rpcrt__cached_from_call(struct rpcrt_ctx *ctx)
         cached.n_headers = rpcrt__metadata_n_encoded(&ctx->headers);
     }
     if (cached.code == RPCRT_OK) {
-        cached.reply = ctx->out;
-        cached.reply_size = ctx->out_size;
+        cached.reply = ctx->output.bytes;
+        cached.reply_size = ctx->output.size;
     }
-    if (ctx->status != NULL) {
-        cached.status = ctx->status;
-        cached.status_size = ctx->status_size;
+    if (ctx->output.status != NULL) {
+        cached.status = ctx->output.status;
+        cached.status_size = ctx->output.status_size;
         cached.trailers_size = (uint16_t)ctx->reply_metadata.encoded_size;
     }
     return cached;
@@ -80,8 +81,8 @@ restore_headers(const struct rpcrt__cached_reply *cached, struct rpcrt_ctx *ctx)
     enum rpcrt_code code = RPCRT_OK;
 
     pthread_mutex_lock(&ctx->session->lock);
-    if (ctx->headers_state == RPCRT__HEADERS_OPEN) {
-        ctx->http_status = cached->http_status;
+    if (ctx->output.headers_state == RPCRT__HEADERS_OPEN) {
+        ctx->output.http_status = cached->http_status;
         if (cached->headers != NULL) {
             rpcrt__metadata_fini(&ctx->headers);
             code = rpcrt__metadata_decode(
@@ -114,23 +115,23 @@ rpcrt__cached_to_call(const struct rpcrt__cached_reply *cached,
             cached->reply_size, size_max);
     }
     if (cached->reply != NULL) {
-        ctx->out =
+        ctx->output.bytes =
             rpcrt__arena_copy(&ctx->arena, cached->reply, cached->reply_size);
     }
     if (cached->status != NULL) {
-        ctx->status =
+        ctx->output.status =
             rpcrt__arena_copy(&ctx->arena, cached->status, cached->status_size);
     }
-    if ((cached->reply != NULL && ctx->out == NULL) ||
-        (cached->status != NULL && ctx->status == NULL) ||
+    if ((cached->reply != NULL && ctx->output.bytes == NULL) ||
+        (cached->status != NULL && ctx->output.status == NULL) ||
         !restore_headers(cached, ctx)) {
-        ctx->status = NULL;
+        ctx->output.status = NULL;
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                 "no memory for the answer");
     }
-    ctx->out_size = cached->reply_size;
-    ctx->status_size = cached->status_size;
+    ctx->output.size = cached->reply_size;
+    ctx->output.status_size = cached->status_size;
     ctx->result.code = cached->code;
-    ctx->origin = cached->origin;
+    ctx->failure.origin = cached->origin;
     return RPCRT_OK;
 }

@@ -91,7 +91,7 @@ rpcrt_server_add_logger(struct rpcrt_server *server, rpcrt_call_logger_fn *fn,
 void *
 rpcrt_ctx_slot(struct rpcrt_ctx *ctx, const void *key, size_t size)
 {
-    return rpcrt__slots_get(&ctx->slots, &ctx->arena, key, size);
+    return rpcrt__slots_get(&ctx->handling.slots, &ctx->arena, key, size);
 }
 
 /* -- running --------------------------------------------------------------- */
@@ -115,27 +115,28 @@ rpcrt__chain_begin(struct rpcrt_ctx *ctx)
 {
     const struct rpcrt__server_chain *chain = &ctx->server->chain;
 
-    for (; ctx->n_intercepted < chain->n_items; ctx->n_intercepted++) {
+    for (; ctx->handling.n_intercepted < chain->n_items;
+         ctx->handling.n_intercepted++) {
         const struct rpcrt__chain_item *item =
-            &chain->items[ctx->n_intercepted];
+            &chain->items[ctx->handling.n_intercepted];
         enum rpcrt_code code;
 
         if (item->interceptor.begin == NULL ||
             (item->interceptor.observer != NULL &&
-             !claim_begin(ctx, ctx->n_intercepted))) {
+             !claim_begin(ctx, ctx->handling.n_intercepted))) {
             continue;
         }
         code = item->interceptor.begin(item->interceptor.arg, ctx);
-        code = code != RPCRT_OK ? code : ctx->stated;
+        code = code != RPCRT_OK ? code : ctx->handling.stated;
         /* A probe has no token. It skips the rest of the chain, which may rely on
          * the caller's identity. */
-        if (code == RPCRT_UNAUTHENTICATED && ctx->is_probe) {
+        if (code == RPCRT_UNAUTHENTICATED && ctx->input.is_probe) {
             ctx->result = (struct rpcrt__error){.code = RPCRT_OK};
-            ctx->stated = RPCRT_OK;
+            ctx->handling.stated = RPCRT_OK;
             break;
         }
         if (code != RPCRT_OK) {
-            ctx->refused = ctx->is_rejected = true;
+            ctx->handling.refused = ctx->handling.is_rejected = true;
             return code == RPCRT_LATER ? RPCRT_INTERNAL : code;
         }
     }
@@ -146,12 +147,12 @@ enum rpcrt_code
 rpcrt__chain_message(struct rpcrt_ctx *ctx, const ProtobufCMessage *message,
                      bool is_reply)
 {
-    unsigned n = ctx->n_intercepted;
+    unsigned n = ctx->handling.n_intercepted;
     enum rpcrt_code code = RPCRT_OK;
 
     if (is_reply && rpcrt__has_test_hook()) {
         rpcrt__test_on_message(ctx->served->method->path, message,
-                               message != ctx->reply);
+                               message != ctx->handling.reply);
     }
     for (unsigned i = 0; i < n && code == RPCRT_OK; i++) {
         const struct rpcrt__chain_item *item =
@@ -162,7 +163,7 @@ rpcrt__chain_message(struct rpcrt_ctx *ctx, const ProtobufCMessage *message,
             code = item->on_message(item->interceptor.arg, ctx, message,
                                     ctx->served->file, is_reply);
             if (code == RPCRT_OK && rpcrt__failed_here == ctx) {
-                code = ctx->stated;
+                code = ctx->handling.stated;
             }
         }
     }
@@ -181,14 +182,16 @@ n_ending(const struct rpcrt_ctx *ctx)
 {
     unsigned n_watching = ctx->server->chain.n_watching;
 
-    return ctx->n_intercepted > n_watching ? ctx->n_intercepted : n_watching;
+    return ctx->handling.n_intercepted > n_watching
+               ? ctx->handling.n_intercepted
+               : n_watching;
 }
 
 static void
 run_status_hook(struct rpcrt_ctx *ctx, const struct rpcrt__chain_item *item)
 {
     struct rpcrt__error before;
-    const char *log_text = ctx->log_text;
+    const char *log_text = ctx->failure.log_text;
     enum rpcrt_code code;
 
     before.code = ctx->result.code;
@@ -197,13 +200,13 @@ run_status_hook(struct rpcrt_ctx *ctx, const struct rpcrt__chain_item *item)
         item->on_status(item->interceptor.arg, ctx, before.code, before.text);
     if (code <= RPCRT_OK || code > RPCRT_UNAUTHENTICATED) {
         /* A failed call has no reply to go with an OK. */
-        code = before.code != RPCRT_OK ? before.code : ctx->stated;
+        code = before.code != RPCRT_OK ? before.code : ctx->handling.stated;
     }
     if (code != ctx->result.code) {
         (void)rpcrt_ctx_fail(ctx, code, "%s", "");
     }
     /* Keep the cause of a hidden error for the log. */
-    if (before.code != RPCRT_OK && ctx->log_text == NULL &&
+    if (before.code != RPCRT_OK && ctx->failure.log_text == NULL &&
         strcmp(before.text, ctx->result.text) != 0) {
         rpcrt_ctx_set_log_text(ctx, log_text != NULL ? log_text : before.text);
     }
@@ -234,7 +237,7 @@ rpcrt__chain_end(struct rpcrt_ctx *ctx)
     if (server->chain.has_observers) {
         rpcrt__report_returned(ctx, &record, &report);
     }
-    ctx->is_sealed = true;
+    ctx->handling.is_sealed = true;
     for (unsigned i = server->chain.n_items; i-- > 0;) {
         const struct rpcrt__chain_item *item = &server->chain.items[i];
 
@@ -246,7 +249,7 @@ rpcrt__chain_end(struct rpcrt_ctx *ctx)
             item->interceptor.end(item->interceptor.arg, ctx, &record);
         }
     }
-    ctx->is_sealed = false;
+    ctx->handling.is_sealed = false;
 }
 
 void

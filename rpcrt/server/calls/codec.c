@@ -100,7 +100,8 @@ hide_name(struct rpcrt_ctx *ctx, const struct rpcrt_json_error *why)
                                         why->line, why->column,
                                         ctx->served->method->request->name);
 
-    ctx->log_text = text != NULL ? text : "not shown, as it may be secret";
+    ctx->failure.log_text =
+        text != NULL ? text : "not shown, as it may be secret";
 }
 
 static enum rpcrt_code
@@ -109,11 +110,11 @@ read_json(struct rpcrt_ctx *ctx, const uint8_t *bytes, size_t size,
           struct rpcrt__error *ret_error)
 {
     const struct rpcrt_json_options options = {
-        .ignore_unknown = (ctx->json & RPCRT__JSON_STRICT) == 0,
+        .ignore_unknown = (ctx->input.json & RPCRT__JSON_STRICT) == 0,
         .keep_unknown_enums =
-            (ctx->json & (RPCRT__JSON_STRICT | RPCRT__JSON_ROUTE)) == 0,
+            (ctx->input.json & (RPCRT__JSON_STRICT | RPCRT__JSON_ROUTE)) == 0,
         .allocator = allocator,
-        .quoted_objects = (ctx->json & RPCRT__JSON_FOR_MODEL) != 0,
+        .quoted_objects = (ctx->input.json & RPCRT__JSON_FOR_MODEL) != 0,
         .replace_zeros = ctx->server->options.replace_zeros,
         .hooks = &ctx->server->registry.hooks};
     struct rpcrt_json_error why;
@@ -125,8 +126,9 @@ read_json(struct rpcrt_ctx *ctx, const uint8_t *bytes, size_t size,
                                 "no JSON was sent; an empty message is {}");
     }
     code = rpcrt__json_parse_with(
-        (ctx->json & RPCRT__JSON_ROUTE) != 0 ? ctx->transcoder->parse
-                                             : rpcrt__json_parse_message,
+        (ctx->input.json & RPCRT__JSON_ROUTE) != 0
+            ? ctx->input.transcoder->parse
+            : rpcrt__json_parse_message,
         (const char *)bytes, size, ctx->served->method->request,
         ctx->served->file, &options, ret_message, &is_lossy, &why);
     if (code == RPCRT_OK) {
@@ -154,7 +156,7 @@ handle_zeros(struct rpcrt_ctx *ctx, const uint8_t *bytes, size_t size,
 {
     struct rpcrt_server *server = ctx->server;
     const struct rpcrt_method *method = ctx->served->method;
-    bool is_json = ctx->json != 0;
+    bool is_json = ctx->input.json != 0;
 
     if (server->options.replace_zeros) {
         return is_json
@@ -184,11 +186,12 @@ read_message(struct rpcrt_ctx *ctx, const uint8_t *bytes, size_t size,
     ProtobufCMessage *message = NULL;
     enum rpcrt_code code;
 
-    code = ctx->json != 0 ? read_json(ctx, bytes, size, &arena->allocator,
-                                      &message, ret_error)
-                          : rpcrt__unpack_incoming(ctx->served->method->request,
-                                                   bytes, size, consumes, arena,
-                                                   &message, ret_error);
+    code =
+        ctx->input.json != 0
+            ? read_json(ctx, bytes, size, &arena->allocator, &message,
+                        ret_error)
+            : rpcrt__unpack_incoming(ctx->served->method->request, bytes, size,
+                                     consumes, arena, &message, ret_error);
     if (code == RPCRT_INVALID_ARGUMENT) {
         code = handle_zeros(ctx, bytes, size, arena, &message, ret_error);
     }
@@ -302,13 +305,15 @@ rpcrt__codec_write_json(const struct rpcrt_ctx *ctx,
                         ProtobufCAllocator *allocator, uint8_t **ret_bytes,
                         size_t *ret_size, struct rpcrt__error *ret_error)
 {
-    bool for_model = (ctx->json & RPCRT__JSON_FOR_MODEL) != 0;
+    bool for_model = (ctx->input.json & RPCRT__JSON_FOR_MODEL) != 0;
     const struct rpcrt_json_hooks hooks =
         rpcrt__registry_reply_hooks(&ctx->server->registry);
     const struct rpcrt_json_options options = {
-        .emit_defaults = for_model || (ctx->json & RPCRT__JSON_DEFAULTS) != 0,
-        .enum_numbers = (ctx->json & RPCRT__JSON_NUMBERS) != 0,
-        .proto_names = for_model || (ctx->json & RPCRT__JSON_PROTO_NAMES) != 0,
+        .emit_defaults =
+            for_model || (ctx->input.json & RPCRT__JSON_DEFAULTS) != 0,
+        .enum_numbers = (ctx->input.json & RPCRT__JSON_NUMBERS) != 0,
+        .proto_names =
+            for_model || (ctx->input.json & RPCRT__JSON_PROTO_NAMES) != 0,
         .redact = for_model,
         .sensitive_only = true,
         .allocator = allocator,
@@ -316,12 +321,14 @@ rpcrt__codec_write_json(const struct rpcrt_ctx *ctx,
     struct rpcrt_json_error why;
     char *text;
     const ProtobufCFieldDescriptor *field =
-        (ctx->json & RPCRT__JSON_ROUTE) != 0 ? ctx->reply_field : NULL;
+        (ctx->input.json & RPCRT__JSON_ROUTE) != 0 ? ctx->input.reply_field
+                                                   : NULL;
     enum rpcrt_code code;
 
-    if ((ctx->json & (RPCRT__JSON_BINARY | RPCRT__JSON_RAW)) != 0) {
-        return ctx->transcoder->write(message, field, ctx->json, allocator,
-                                      ret_bytes, ret_size, ret_error);
+    if ((ctx->input.json & (RPCRT__JSON_BINARY | RPCRT__JSON_RAW)) != 0) {
+        return ctx->input.transcoder->write(message, field, ctx->input.json,
+                                            allocator, ret_bytes, ret_size,
+                                            ret_error);
     }
     code = rpcrt__json_print_part(message, ctx->served->file, &options, &text,
                                   ret_size, &why, field);

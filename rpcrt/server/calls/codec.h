@@ -11,7 +11,7 @@
 
 /* Decode a request message into `arena`. On failure, sets `ret_error` and
  * returns its code, such as INVALID_ARGUMENT, or RESOURCE_EXHAUSTED if the
- * arena is full. If the error message might quote a secret, sets ctx->log_text
+ * arena is full. If the error message might quote a secret, sets ctx->failure.log_text
  * to a safe version for logs. For `consumes`, see rpcrt__decode_in_arena(). */
 enum rpcrt_code rpcrt__codec_read(struct rpcrt_ctx *ctx, const uint8_t *bytes,
                                   size_t size, bool consumes,

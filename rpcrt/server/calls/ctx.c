@@ -76,7 +76,7 @@ rpcrt_ctx_copy_message(struct rpcrt_ctx *ctx, const ProtobufCMessage *message)
     if (code != RPCRT_OK && code != RPCRT_RESOURCE_EXHAUSTED) {
         (void)rpcrt__ctx_error(ctx, RPCRT_INTERNAL, "%s: copy: %s",
                                ctx->served->method->path, why.text);
-        ctx->copy_failed = true;
+        ctx->failure.copy_failed = true;
     }
     return copy;
 }
@@ -147,7 +147,7 @@ static void
 set_error(struct rpcrt_ctx *ctx, enum rpcrt_code code, const char *format,
           va_list args)
 {
-    if (ctx->is_sealed) {
+    if (ctx->handling.is_sealed) {
         rpcrt__chain_warn_sealed(ctx, "rpcrt_ctx_fail()",
                                  RPCRT__LOGGED_LATE_ERROR);
     }
@@ -161,7 +161,7 @@ static enum rpcrt_code
 state(struct rpcrt_ctx *ctx, enum rpcrt_code code)
 {
     rpcrt__failed_here = ctx;
-    ctx->stated = code;
+    ctx->handling.stated = code;
     return code;
 }
 
@@ -199,7 +199,8 @@ rpcrt_ctx_fail(struct rpcrt_ctx *ctx, enum rpcrt_code code, const char *format,
 void
 rpcrt_ctx_set_log_text(struct rpcrt_ctx *ctx, const char *text)
 {
-    ctx->log_text = rpcrt__arena_copy(&ctx->arena, text, strlen(text) + 1);
+    ctx->failure.log_text =
+        rpcrt__arena_copy(&ctx->arena, text, strlen(text) + 1);
 }
 
 enum rpcrt_code
@@ -208,7 +209,7 @@ rpcrt__ctx_out_of_memory(struct rpcrt_ctx *ctx)
     bool of_reply = rpcrt__ctx_server_streams(ctx) &&
                     ctx->stream->reply.exhausted && !ctx->arena.exhausted;
 
-    if (ctx->copy_failed) {
+    if (ctx->failure.copy_failed) {
         return RPCRT_INTERNAL;
     }
     if (!of_reply && !ctx->arena.exhausted) {
@@ -234,10 +235,10 @@ rpcrt_ctx_no_memory(struct rpcrt_ctx *ctx)
 enum rpcrt_code
 rpcrt_ctx_unimplemented(struct rpcrt_ctx *ctx)
 {
-    ctx->refused = true;
+    ctx->handling.refused = true;
     (void)rpcrt_ctx_fail(ctx, RPCRT_UNIMPLEMENTED, "%s is not implemented",
                          ctx->served->method->path);
-    ctx->origin = RPCRT_ORIGIN_RUNTIME;
+    ctx->failure.origin = RPCRT_ORIGIN_RUNTIME;
     rpcrt__note_unimplemented(ctx->result.text);
     return RPCRT_UNIMPLEMENTED;
 }
@@ -248,22 +249,23 @@ rpcrt_ctx_set_details(struct rpcrt_ctx *ctx, const void *details, size_t size)
     if (size > RPCRT_DETAILS_SIZE_MAX) {
         return RPCRT_RESOURCE_EXHAUSTED;
     }
-    ctx->details = rpcrt__arena_copy(&ctx->arena, details, size);
-    ctx->details_size = ctx->details == NULL ? 0 : size;
-    return ctx->details == NULL ? RPCRT_RESOURCE_EXHAUSTED : RPCRT_OK;
+    ctx->failure.details = rpcrt__arena_copy(&ctx->arena, details, size);
+    ctx->failure.details_size = ctx->failure.details == NULL ? 0 : size;
+    return ctx->failure.details == NULL ? RPCRT_RESOURCE_EXHAUSTED : RPCRT_OK;
 }
 
 /* Return HTTP's user agent if `key` asks for that, or else NULL. */
 static const char *
 user_agent_for(const struct rpcrt_ctx *ctx, const char *key, size_t *ret_size)
 {
-    if (ctx->user_agent == NULL || !rpcrt__ascii_same(key, "user-agent")) {
+    if (ctx->input.user_agent == NULL ||
+        !rpcrt__ascii_same(key, "user-agent")) {
         return NULL;
     }
     if (ret_size != NULL) {
-        *ret_size = strlen(ctx->user_agent);
+        *ret_size = strlen(ctx->input.user_agent);
     }
-    return ctx->user_agent;
+    return ctx->input.user_agent;
 }
 
 const char *
@@ -317,7 +319,7 @@ put_header(struct rpcrt_ctx *ctx, put_fn *put, const char *key,
     enum rpcrt_code code;
 
     pthread_mutex_lock(&ctx->session->lock);
-    if (ctx->headers_state == RPCRT__HEADERS_OPEN) {
+    if (ctx->output.headers_state == RPCRT__HEADERS_OPEN) {
         code = put(&ctx->headers, key, value, size,
                    ctx->session->metadata_size_max, &error);
     } else {
@@ -352,9 +354,9 @@ rpcrt_ctx_set_http_status(struct rpcrt_ctx *ctx, unsigned status)
                            "HTTP status %u: use 200 to 599", status);
     }
     pthread_mutex_lock(&ctx->session->lock);
-    open = ctx->headers_state == RPCRT__HEADERS_OPEN;
-    if (open && (ctx->json & RPCRT__JSON_ROUTE) != 0) {
-        ctx->http_status = (uint16_t)status;
+    open = ctx->output.headers_state == RPCRT__HEADERS_OPEN;
+    if (open && (ctx->input.json & RPCRT__JSON_ROUTE) != 0) {
+        ctx->output.http_status = (uint16_t)status;
     }
     pthread_mutex_unlock(&ctx->session->lock);
     return open ? RPCRT_OK
@@ -366,10 +368,11 @@ rpcrt_ctx_set_http_status(struct rpcrt_ctx *ctx, unsigned status)
 void
 rpcrt__ctx_close_headers(struct rpcrt_ctx *ctx)
 {
-    if (ctx->headers_state == RPCRT__HEADERS_OPEN) {
-        ctx->headers_state = ctx->headers.n_entries > 0 || ctx->http_status != 0
-                                 ? RPCRT__HEADERS_DUE
-                                 : RPCRT__HEADERS_DONE;
+    if (ctx->output.headers_state == RPCRT__HEADERS_OPEN) {
+        ctx->output.headers_state =
+            ctx->headers.n_entries > 0 || ctx->output.http_status != 0
+                ? RPCRT__HEADERS_DUE
+                : RPCRT__HEADERS_DONE;
     }
 }
 
@@ -383,9 +386,9 @@ rpcrt_ctx_send_headers(struct rpcrt_ctx *ctx)
 
     rpcrt__deferred_init(&deferred);
     pthread_mutex_lock(&session->lock);
-    if (ctx->headers_state == RPCRT__HEADERS_OPEN && !ctx->released) {
-        ctx->headers_state = RPCRT__HEADERS_DUE;
-        ctx->flushes_headers = true;
+    if (ctx->output.headers_state == RPCRT__HEADERS_OPEN && !ctx->released) {
+        ctx->output.headers_state = RPCRT__HEADERS_DUE;
+        ctx->output.flushes_headers = true;
         rpcrt__session_refresh(ctx);
         rpcrt__session_send(session, &deferred);
     }
@@ -402,7 +405,7 @@ put_trailer(struct rpcrt_ctx *ctx, put_fn *put, const char *key,
     enum rpcrt_code code = put(&ctx->reply_metadata, key, value, size,
                                ctx->session->metadata_size_max, &error);
 
-    if (ctx->is_sealed) {
+    if (ctx->handling.is_sealed) {
         rpcrt__chain_warn_sealed(ctx, "a trailer", RPCRT__LOGGED_LATE_TRAILER);
     }
     return code == RPCRT_OK ? code : rpcrt__last_error_set(&error);
@@ -488,8 +491,8 @@ rpcrt_ctx_queued_us(const struct rpcrt_ctx *ctx)
         return 0;
     }
     /* A busy worker may have read the clock before the call arrived. */
-    return started_ns > ctx->queued_ns
-               ? (started_ns - ctx->queued_ns + 999) / 1000
+    return started_ns > ctx->handling.queued_ns
+               ? (started_ns - ctx->handling.queued_ns + 999) / 1000
                : 1;
 }
 

@@ -237,8 +237,8 @@ struct rpcrt_ctx {
 static inline uint64_t
 rpcrt__ctx_due_ns(const struct rpcrt_ctx *ctx)
 {
-    return ctx->complete_by_ns < ctx->parent.deadline_ns
-               ? ctx->complete_by_ns
+    return ctx->input.complete_by_ns < ctx->parent.deadline_ns
+               ? ctx->input.complete_by_ns
                : ctx->parent.deadline_ns;
 }
 
@@ -265,7 +265,7 @@ static inline bool
 rpcrt__ctx_has_reached(const struct rpcrt_ctx *ctx,
                        enum rpcrt__reply_stage stage)
 {
-    return ctx->reply_stage >= stage;
+    return ctx->output.stage >= stage;
 }
 
 /* Return the bytes of the single reply that are ready to be sent. [session's lock] */
@@ -273,7 +273,7 @@ static inline size_t
 rpcrt__ctx_reply_left(const struct rpcrt_ctx *ctx)
 {
     return rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY)
-               ? ctx->out_size - ctx->out_sent
+               ? ctx->output.size - ctx->output.sent
                : 0;
 }
 

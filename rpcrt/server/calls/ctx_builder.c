@@ -13,7 +13,7 @@ fail_call(struct rpcrt_builder *builder)
     struct rpcrt_ctx *ctx = builder->ctx;
     struct rpcrt__error why = ctx->result;
 
-    ctx->build_code = (uint8_t)builder->code;
+    ctx->handling.build_code = (uint8_t)builder->code;
     (void)rpcrt__ctx_error(ctx, builder->code, "%s", why.text);
     if (builder->code == RPCRT_RESOURCE_EXHAUSTED &&
         builder->arena->exhausted) {

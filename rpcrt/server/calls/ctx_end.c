@@ -51,7 +51,8 @@ end_unstarted(struct rpcrt_ctx *ctx)
 {
     struct rpcrt__list tasks;
 
-    ctx->admission_checked = false; /* a parked call has been admitted */
+    ctx->handling.admission_checked =
+        false; /* a parked call has been admitted */
     rpcrt__list_init(&tasks);
     rpcrt__list_append(&tasks, &ctx->task.node);
     rpcrt__ender_submit(ctx->server, &tasks);
@@ -206,7 +207,7 @@ rpcrt__ctx_release(struct rpcrt_ctx *ctx, const struct rpcrt__cut *cut,
         return;
     }
     if (cut != NULL && cut->code == RPCRT_CANCELLED &&
-        rpcrt__is_nearly_due(ctx->started_ns, ctx->parent.deadline_ns)) {
+        rpcrt__is_nearly_due(ctx->input.started_ns, ctx->parent.deadline_ns)) {
         cut = &timed_out;
     }
     /* To its handler, a stalled upload without a deadline is a lost client. */
@@ -238,7 +239,7 @@ rpcrt__ctx_abort(struct rpcrt_ctx *ctx, enum rpcrt_code code, const char *text,
     const struct rpcrt__cut cut = {.code = code, .text = text};
     struct rpcrt__session *session = ctx->session;
     uint64_t call = ctx->by_id.id;
-    bool refused = ctx->request_got < ctx->request_size;
+    bool refused = ctx->input.got < ctx->input.size;
 
     /* Count the call first: an HTTP loop may send its status at once. */
     rpcrt__ctx_release(ctx, &cut, deferred);

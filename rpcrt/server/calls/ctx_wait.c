@@ -121,7 +121,8 @@ drain_due_ns(const struct rpcrt_ctx *ctx)
 {
     const struct rpcrt__drain_times times = rpcrt__drain_times(ctx->server);
 
-    return ctx->has_woken_for_drain && !atomic_load(&ctx->ends_at_drain)
+    return ctx->handling.has_woken_for_drain &&
+                   !atomic_load(&ctx->ends_at_drain)
                ? times.waits_end_ns
                : times.begin_ns;
 }
@@ -193,7 +194,7 @@ wait_once(struct rpcrt_ctx *ctx, pthread_cond_t *cond, pthread_mutex_t *lock,
     rpcrt__list_remove(&wait.node);
     atomic_fetch_sub(&server->n_waits, 1);
     pthread_mutex_unlock(&server->pool_lock);
-    ctx->has_woken_for_drain = rpcrt_ctx_draining(ctx);
+    ctx->handling.has_woken_for_drain = rpcrt_ctx_draining(ctx);
     return may_wait ? wait_result(ctx) : rpcrt__ctx_no_thread(ctx);
 }
 
@@ -211,14 +212,14 @@ sleep_until(struct rpcrt_ctx *ctx, uint64_t due_ns)
 {
     pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     pthread_cond_t cond = PTHREAD_COND_INITIALIZER;
-    bool had_woken = ctx->has_woken_for_drain;
+    bool had_woken = ctx->handling.has_woken_for_drain;
     enum rpcrt_code code;
 
     pthread_mutex_lock(&lock);
     do {
         code = wait_once(ctx, &cond, &lock, due_ns);
     } while (code == RPCRT_OK && rpcrt__now_ns() < due_ns);
-    ctx->has_woken_for_drain = had_woken;
+    ctx->handling.has_woken_for_drain = had_woken;
     pthread_mutex_unlock(&lock);
     (void)pthread_cond_destroy(&cond);
     (void)pthread_mutex_destroy(&lock);

@@ -18,8 +18,8 @@ put(struct rpcrt_ctx *ctx, const char *type, const uint8_t *value, size_t size)
 {
     uint8_t initial[RPCRT__DETAILS_ENCODED_MAX];
     uint8_t bytes[RPCRT_DETAILS_SIZE_MAX];
-    const uint8_t *status = ctx->details;
-    size_t status_size = ctx->details_size;
+    const uint8_t *status = ctx->failure.details;
+    size_t status_size = ctx->failure.details_size;
 
     if (status == NULL) {
         status = initial;
@@ -30,8 +30,8 @@ put(struct rpcrt_ctx *ctx, const char *type, const uint8_t *value, size_t size)
                               sizeof bytes);
     status = size == 0 ? NULL : rpcrt__arena_copy(&ctx->arena, bytes, size);
     if (status != NULL) {
-        ctx->details = status;
-        ctx->details_size = size;
+        ctx->failure.details = status;
+        ctx->failure.details_size = size;
     }
     return status != NULL;
 }
@@ -93,10 +93,11 @@ rpcrt_ctx_refuse_with(struct rpcrt_ctx *ctx, const char *name,
     struct rpcrt_error_info info;
     uint32_t code = 0;
 
-    if (ctx->details == NULL || strlen(name) > RPCRT_REASON_SIZE_MAX ||
+    if (ctx->failure.details == NULL || strlen(name) > RPCRT_REASON_SIZE_MAX ||
         strlen(value) > RPCRT_INFO_VALUE_SIZE_MAX || !rpcrt__is_utf8(name) ||
         !rpcrt__is_utf8(value) ||
-        !rpcrt__details_decode(ctx->details, ctx->details_size, &code, &info) ||
+        !rpcrt__details_decode(ctx->failure.details, ctx->failure.details_size,
+                               &code, &info) ||
         !rpcrt__details_add(&info, name, value)) {
         return;
     }
@@ -156,9 +157,9 @@ rpcrt_ctx_add_violation(struct rpcrt_ctx *ctx, const char *field,
     if (!rpcrt__is_utf8(field) || !rpcrt__is_utf8(text)) {
         return;
     }
-    if (ctx->details != NULL &&
-        rpcrt__details_find(ctx->details, ctx->details_size, RPCRT__BAD_REQUEST,
-                            &before)) {
+    if (ctx->failure.details != NULL &&
+        rpcrt__details_find(ctx->failure.details, ctx->failure.details_size,
+                            RPCRT__BAD_REQUEST, &before)) {
         size = (size_t)(before.end - before.at);
         memcpy(bytes, before.at, size);
     }

@@ -38,8 +38,8 @@ static void serialize(struct rpcrt_ctx *ctx, enum rpcrt_code code,
 static enum rpcrt_code
 reject(struct rpcrt_ctx *ctx, enum rpcrt_code code, const char *text)
 {
-    ctx->origin = RPCRT_ORIGIN_RUNTIME;
-    ctx->refused = true;
+    ctx->failure.origin = RPCRT_ORIGIN_RUNTIME;
+    ctx->handling.refused = true;
     return rpcrt__error_set(&ctx->result, code, "%s", text);
 }
 
@@ -51,17 +51,17 @@ unpack_request(struct rpcrt_ctx *ctx, ProtobufCMessage **ret_request)
     struct rpcrt__error error;
     enum rpcrt_code code;
 
-    *ret_request = ctx->message;
+    *ret_request = ctx->input.message;
     if (rpcrt__has_budget(ctx->server) &&
         rpcrt__budget_check_start(ctx, &error) != RPCRT_OK) {
         code = reject(ctx, error.code, error.text);
         ctx->result.is_busy = error.is_busy;
         return code;
     }
-    if (ctx->message != NULL || rpcrt__ctx_client_streams(ctx)) {
+    if (ctx->input.message != NULL || rpcrt__ctx_client_streams(ctx)) {
         return RPCRT_OK;
     }
-    code = rpcrt__codec_read(ctx, ctx->request, ctx->request_size, true,
+    code = rpcrt__codec_read(ctx, ctx->input.bytes, ctx->input.size, true,
                              &ctx->arena, ret_request, &error);
     return code == RPCRT_OK ? RPCRT_OK : reject(ctx, code, error.text);
 }
@@ -76,7 +76,8 @@ call_with_mask(struct rpcrt_ctx *ctx, const ProtobufCMessage *request)
     sigset_t before;
 
     (void)pthread_sigmask(SIG_SETMASK, &ctx->server->signal_mask, &before);
-    code = served->glue(served->table, served->self, ctx, request, ctx->reply);
+    code = served->glue(served->table, served->self, ctx, request,
+                        ctx->handling.reply);
     rpcrt__signals_restore(&before);
     return code;
 }
@@ -95,7 +96,7 @@ call_handler(struct rpcrt_ctx *ctx)
     if (ctx->server->chain.has_message_hooks && code == RPCRT_OK &&
         request != NULL) {
         code = rpcrt__chain_message(ctx, request, false);
-        ctx->refused = code != RPCRT_OK;
+        ctx->handling.refused = code != RPCRT_OK;
     }
     if (code != RPCRT_OK) {
         return code;
@@ -106,27 +107,28 @@ call_handler(struct rpcrt_ctx *ctx)
         return reject(ctx, RPCRT_DEADLINE_EXCEEDED, RPCRT__TIMED_OUT);
     }
     if (!rpcrt__ctx_server_streams(ctx)) {
-        ctx->reply =
+        ctx->handling.reply =
             rpcrt__arena_alloc(&ctx->arena, reply_type->sizeof_message);
-        if (ctx->reply == NULL) {
+        if (ctx->handling.reply == NULL) {
             return reject(ctx, RPCRT_RESOURCE_EXHAUSTED,
                           "the reply does not fit into the call's memory "
                           "(arena_size_max)");
         }
-        rpcrt__member_init_all(reply_type, ctx->reply);
+        rpcrt__member_init_all(reply_type, ctx->handling.reply);
     }
     rpcrt__ctx_enter(ctx);
     code = ctx->server->options.inherit_signal_mask &&
                    !ctx->server->uses_event_loop
                ? call_with_mask(ctx, request)
                : served->glue(served->table, served->self, ctx, request,
-                              ctx->reply);
+                              ctx->handling.reply);
     if (rpcrt__forked) {
         /* The handler called fork(), and we are the child's only thread. The
          * parent sends the reply. */
         pthread_exit(NULL);
     }
-    holds_events = ctx->holds_events; /* read now: ctx may be gone below */
+    holds_events =
+        ctx->handling.holds_events; /* read now: ctx may be gone below */
     code = rpcrt__ctx_leave(ctx, code);
     if (holds_events) {
         rpcrt__stream_begin_events(ctx, code == RPCRT_LATER);
@@ -141,8 +143,8 @@ reject_shed(struct rpcrt_ctx *ctx)
         ctx, RPCRT_RESOURCE_EXHAUSTED, ctx->server->options.queue_interval_ms,
         "%s: the server is overloaded", ctx->served->method->path);
 
-    ctx->origin = RPCRT_ORIGIN_RUNTIME;
-    ctx->refused = true;
+    ctx->failure.origin = RPCRT_ORIGIN_RUNTIME;
+    ctx->handling.refused = true;
     atomic_fetch_add(&ctx->server->counters.calls_shed, 1);
     return code;
 }
@@ -150,15 +152,15 @@ reject_shed(struct rpcrt_ctx *ctx)
 enum rpcrt_code
 rpcrt__ctx_admit(struct rpcrt_ctx *ctx)
 {
-    if (!ctx->admission_checked) {
-        ctx->admission_checked = true;
-        ctx->admission =
-            ctx->is_shed ? reject_shed(ctx)
+    if (!ctx->handling.admission_checked) {
+        ctx->handling.admission_checked = true;
+        ctx->handling.admission =
+            ctx->handling.is_shed ? reject_shed(ctx)
             : rpcrt_ctx_cancelled(ctx)
                 ? reject(ctx, RPCRT_CANCELLED, "cancelled before it was begun")
                 : rpcrt__chain_begin(ctx);
     }
-    return ctx->admission;
+    return ctx->handling.admission;
 }
 
 /* Return how many bytes of the calls and builders that a handler frees are kept
@@ -200,11 +202,11 @@ send_if_large(struct rpcrt_ctx *ctx)
 {
     const struct rpcrt_server *server = ctx->server;
 
-    if (ctx->out_size <= RPCRT_TRANSPORT_MESSAGE_MAX &&
-        ctx->out_size <= server->options.session_bytes_max / LARGE_SHARE) {
+    if (ctx->output.size <= RPCRT_TRANSPORT_MESSAGE_MAX &&
+        ctx->output.size <= server->options.session_bytes_max / LARGE_SHARE) {
         return false;
     }
-    ctx->may_hold_worker =
+    ctx->output.may_hold_worker =
         ctx->stream == NULL && server->options.workers_max > 1 &&
         !server->uses_event_loop && !rpcrt__server_is_entered(server) &&
         rpcrt__executor_is_current(server->executor);
@@ -240,7 +242,7 @@ rpcrt__ctx_run(struct rpcrt_ctx *ctx)
     } else {
         serialize(ctx, code, __builtin_frame_address(0));
     }
-    return ctx->out_size <= RPCRT__UNASKED_MAX || !send_if_large(ctx);
+    return ctx->output.size <= RPCRT__UNASKED_MAX || !send_if_large(ctx);
 }
 
 enum rpcrt_code
@@ -295,11 +297,11 @@ run_stream(struct rpcrt_ctx *ctx)
     ctx->stream->counted = false; /* we decrement n_streams below */
     has_thread = rpcrt__executor_begin_blocking(server->executor);
     if (rpcrt__ctx_admit(ctx) == RPCRT_OK) {
-        ctx->admission =
+        ctx->handling.admission =
             has_thread ? check_stream_limit(ctx) : rpcrt__ctx_no_thread(ctx);
-        if (ctx->admission != RPCRT_OK) {
-            ctx->origin = RPCRT_ORIGIN_RUNTIME;
-            ctx->refused = true;
+        if (ctx->handling.admission != RPCRT_OK) {
+            ctx->failure.origin = RPCRT_ORIGIN_RUNTIME;
+            ctx->handling.refused = true;
         }
     }
     if (rpcrt__ctx_run(ctx)) {
@@ -370,11 +372,11 @@ serialize_status(struct rpcrt_ctx *ctx)
 {
     struct rpcrt__status status = {
         .code = (uint8_t)ctx->result.code,
-        .origin = (uint8_t)ctx->origin,
+        .origin = (uint8_t)ctx->failure.origin,
         .n_metadata = rpcrt__metadata_n_encoded(&ctx->reply_metadata),
         .text_size = (uint32_t)strlen(ctx->result.text),
         .metadata_size = (uint32_t)ctx->reply_metadata.encoded_size,
-        .details_size = (uint32_t)ctx->details_size};
+        .details_size = (uint32_t)ctx->failure.details_size};
     size_t size = RPCRT__STATUS_SIZE + status.text_size + status.metadata_size +
                   status.details_size;
     uint8_t *at = rpcrt__arena_alloc_above(&ctx->arena, size);
@@ -382,15 +384,15 @@ serialize_status(struct rpcrt_ctx *ctx)
     if (at == NULL) {
         return;
     }
-    ctx->status = at;
-    ctx->status_size = (uint32_t)size;
+    ctx->output.status = at;
+    ctx->output.status_size = (uint32_t)size;
     at = rpcrt__put_status(at, &status);
     memcpy(at, ctx->result.text, status.text_size);
     at += status.text_size;
     rpcrt__metadata_encode(&ctx->reply_metadata, at);
     at += status.metadata_size;
-    if (ctx->details_size > 0) {
-        memcpy(at, ctx->details, ctx->details_size);
+    if (ctx->failure.details_size > 0) {
+        memcpy(at, ctx->failure.details, ctx->failure.details_size);
     }
 }
 
@@ -398,13 +400,14 @@ static enum rpcrt_code
 serialize_json(struct rpcrt_ctx *ctx)
 {
     size_t size = 0;
-    enum rpcrt_code code = rpcrt__codec_write_json(
-        ctx, ctx->reply, &ctx->arena.allocator, &ctx->out, &size, &ctx->result);
+    enum rpcrt_code code =
+        rpcrt__codec_write_json(ctx, ctx->handling.reply, &ctx->arena.allocator,
+                                &ctx->output.bytes, &size, &ctx->result);
 
     if (code != RPCRT_OK) {
-        ctx->origin = RPCRT_ORIGIN_RUNTIME;
+        ctx->failure.origin = RPCRT_ORIGIN_RUNTIME;
     }
-    ctx->out_size = (uint32_t)size;
+    ctx->output.size = (uint32_t)size;
     return code;
 }
 
@@ -422,29 +425,31 @@ serialize_reply(struct rpcrt_ctx *ctx, const void *frame)
     enum rpcrt_code code = rpcrt__check_borrowed(ctx, &dead_stack);
 
     if (code == RPCRT_OK && rpcrt__asan_is_active()) {
-        code = rpcrt__codec_check(ctx, ctx->reply, &dead_stack, &ctx->result);
+        code = rpcrt__codec_check(ctx, ctx->handling.reply, &dead_stack,
+                                  &ctx->result);
     }
     /* Try the one-pass packer first. It returns NULL for an unusual or invalid
      * message, which is then checked and packed the slow way. */
-    if (ctx->json == 0 && code == RPCRT_OK) {
-        out = rpcrt__pack(method->reply, ctx->reply, &dead_stack, 0,
+    if (ctx->input.json == 0 && code == RPCRT_OK) {
+        out = rpcrt__pack(method->reply, ctx->handling.reply, &dead_stack, 0,
                           &ctx->arena, &size);
     }
     if (out == NULL && code == RPCRT_OK) {
-        code = rpcrt__codec_check(ctx, ctx->reply, &dead_stack, &ctx->result);
+        code = rpcrt__codec_check(ctx, ctx->handling.reply, &dead_stack,
+                                  &ctx->result);
     }
     if (code != RPCRT_OK) {
-        ctx->origin = RPCRT_ORIGIN_RUNTIME;
+        ctx->failure.origin = RPCRT_ORIGIN_RUNTIME;
         return code;
     }
-    if (ctx->json != 0) {
+    if (ctx->input.json != 0) {
         return serialize_json(ctx);
     }
     if (out == NULL) {
-        out = rpcrt__pack_measured(ctx->reply, 0, &ctx->arena, &size);
+        out = rpcrt__pack_measured(ctx->handling.reply, 0, &ctx->arena, &size);
     }
     if (size > size_max) {
-        ctx->origin = RPCRT_ORIGIN_RUNTIME;
+        ctx->failure.origin = RPCRT_ORIGIN_RUNTIME;
         return rpcrt__error_set(&ctx->result, RPCRT_RESOURCE_EXHAUSTED,
                                 "%s: reply of %zu bytes, the client takes %zu "
                                 "(message_size_max)",
@@ -452,14 +457,15 @@ serialize_reply(struct rpcrt_ctx *ctx, const void *frame)
     }
     if (out == NULL) {
         code = rpcrt__ctx_out_of_memory(ctx);
-        ctx->origin = RPCRT_ORIGIN_RUNTIME; /* the handler has succeeded */
+        ctx->failure.origin =
+            RPCRT_ORIGIN_RUNTIME; /* the handler has succeeded */
         return code;
     }
     if (size >= RPCRT__SHARE_MIN) {
         rpcrt__arena_share(&ctx->arena, out);
     }
-    ctx->out = out;
-    ctx->out_size = (uint32_t)size;
+    ctx->output.bytes = out;
+    ctx->output.size = (uint32_t)size;
     return RPCRT_OK;
 }
 
@@ -476,7 +482,7 @@ apply_stream_error(struct rpcrt_ctx *ctx, enum rpcrt_code code)
          (code == failure->code && ctx->result.text[0] == '\0'))) {
         code =
             rpcrt__error_set(&ctx->result, failure->code, "%s", failure->text);
-        ctx->origin = RPCRT_ORIGIN_RUNTIME;
+        ctx->failure.origin = RPCRT_ORIGIN_RUNTIME;
     }
     pthread_mutex_unlock(&ctx->session->lock);
     return code;
@@ -490,8 +496,9 @@ serialize(struct rpcrt_ctx *ctx, enum rpcrt_code code, const void *frame)
     if (code == RPCRT_OK) {
         /* A builder may have left the reply incomplete, or the handler may have
          * dropped the result of rpcrt_ctx_fail(). */
-        code = ctx->build_code != RPCRT_OK ? (enum rpcrt_code)ctx->build_code
-                                           : ctx->stated;
+        code = ctx->handling.build_code != RPCRT_OK
+                   ? (enum rpcrt_code)ctx->handling.build_code
+                   : ctx->handling.stated;
     }
     if (code < RPCRT_OK || code > RPCRT_UNAUTHENTICATED) {
         code = rpcrt__error_set(
@@ -510,29 +517,29 @@ serialize(struct rpcrt_ctx *ctx, enum rpcrt_code code, const void *frame)
     if (code == RPCRT_OK) {
         ctx->result.text[0] = '\0';
     }
-    if (code == RPCRT_OK && ctx->reply != NULL) {
+    if (code == RPCRT_OK && ctx->handling.reply != NULL) {
         code = serialize_reply(ctx, frame);
         /* Only now is the reply known to be safe to read. */
         if (ctx->server->chain.has_message_hooks && code == RPCRT_OK) {
-            code = rpcrt__chain_message(ctx, ctx->reply, true);
+            code = rpcrt__chain_message(ctx, ctx->handling.reply, true);
         }
     }
     ctx->result.code = code;
-    if (ctx->refused && ctx->result.is_busy) {
-        ctx->details = (const uint8_t *)RPCRT__BUSY_DETAILS;
-        ctx->details_size = RPCRT__BUSY_DETAILS_SIZE;
+    if (ctx->handling.refused && ctx->result.is_busy) {
+        ctx->failure.details = (const uint8_t *)RPCRT__BUSY_DETAILS;
+        ctx->failure.details_size = RPCRT__BUSY_DETAILS_SIZE;
     }
     if (ctx->server->chain.has_status_hooks) {
         rpcrt__chain_status(ctx);
     }
     if (ctx->result.code != RPCRT_OK) {
-        ctx->out = NULL;
-        ctx->out_size = 0;
+        ctx->output.bytes = NULL;
+        ctx->output.size = 0;
     }
     if (ctx->result.code != RPCRT_OK || ctx->reply_metadata.n_entries > 0) {
         serialize_status(ctx);
     }
-    if (ctx->key_entry != NULL) {
+    if (ctx->handling.key_entry != NULL) {
         rpcrt__idempotency_end(ctx);
     }
     rpcrt__ctx_complete(ctx);
@@ -553,7 +560,7 @@ rpcrt__ctx_complete(struct rpcrt_ctx *ctx)
         rpcrt__chain_end(ctx);
     }
     rpcrt__parent_untie(&ctx->parent);
-    if (rpcrt__has_budget(server) && !ctx->is_shed) {
+    if (rpcrt__has_budget(server) && !ctx->handling.is_shed) {
         rpcrt__budget_count_arena(ctx);
     }
     if (ctx->served->may_block) {

@@ -240,10 +240,11 @@ hash_call(const struct rpcrt_ctx *ctx, const struct rpcrt__hash_key keys[2],
 {
     ret_entry->id = hash_identity(ctx, &keys[1], key);
     ret_entry->request =
-        rpcrt__hash(&keys[0], ctx->request, ctx->request_size) +
-        ctx->json; /* a retry must use the cached reply's format */
-    if ((ctx->json & RPCRT__JSON_ROUTE) != 0 && ctx->reply_field != NULL) {
-        ret_entry->request += (uint64_t)ctx->reply_field->id << 16;
+        rpcrt__hash(&keys[0], ctx->input.bytes, ctx->input.size) +
+        ctx->input.json; /* a retry must use the cached reply's format */
+    if ((ctx->input.json & RPCRT__JSON_ROUTE) != 0 &&
+        ctx->input.reply_field != NULL) {
+        ret_entry->request += (uint64_t)ctx->input.reply_field->id << 16;
     }
     if (rpcrt_ctx_caller(ctx, NULL) != NULL) {
         ret_entry->credentials = hash_credentials(ctx, &keys[0]);
@@ -293,7 +294,7 @@ age_of(const struct rpcrt_ctx *ctx)
 static bool
 is_retry(const struct rpcrt_ctx *ctx)
 {
-    return (ctx->stamp_flags & RPCRT__RETRY) != 0 || age_of(ctx) != NULL;
+    return (ctx->input.stamp_flags & RPCRT__RETRY) != 0 || age_of(ctx) != NULL;
 }
 
 /* Estimate when a call began. This assumes that the client's clock runs, that a
@@ -304,7 +305,7 @@ estimate_start_ns(const struct rpcrt_ctx *ctx, uint64_t now_ns)
 {
     const char *age = age_of(ctx);
     uint64_t arrived_ns = ctx->served->may_block || ctx->server->uses_event_loop
-                              ? ctx->queued_ns
+                              ? ctx->handling.queued_ns
                               : now_ns;
     unsigned long long age_ms;
     uint64_t age_ns;
@@ -323,14 +324,16 @@ static bool
 may_be_among(const struct rpcrt__forgotten *forgotten,
              const struct rpcrt_ctx *ctx, uint64_t now_ns)
 {
-    if ((ctx->stamp_flags & RPCRT__STAMPED) != 0) {
+    if ((ctx->input.stamp_flags & RPCRT__STAMPED) != 0) {
         /* A stamp that this cache hasn't issued proves nothing. */
-        if (ctx->stamp < forgotten->stamp ||
-            ctx->stamp > rpcrt__idempotency_stamp(&ctx->server->idempotency)) {
+        if (ctx->input.stamp < forgotten->stamp ||
+            ctx->input.stamp >
+                rpcrt__idempotency_stamp(&ctx->server->idempotency)) {
             return true;
         }
         /* Without RPCRT__RETRY, an age is that of an earlier call. */
-        if ((ctx->stamp_flags & RPCRT__RETRY) != 0 || age_of(ctx) == NULL) {
+        if ((ctx->input.stamp_flags & RPCRT__RETRY) != 0 ||
+            age_of(ctx) == NULL) {
             return false;
         }
     }
@@ -344,8 +347,8 @@ static enum rpcrt__idempotency_action
 reject(struct rpcrt_ctx *ctx, enum rpcrt_code code, bool executed,
        const char *why)
 {
-    ctx->origin = RPCRT_ORIGIN_RUNTIME;
-    ctx->refused = !executed;
+    ctx->failure.origin = RPCRT_ORIGIN_RUNTIME;
+    ctx->handling.refused = !executed;
     (void)rpcrt__error_set(&ctx->result, code, "%s: %s",
                            ctx->served->method->path, why);
     ctx->result.is_busy = code == RPCRT_RESOURCE_EXHAUSTED && !executed;
@@ -439,7 +442,7 @@ add(struct rpcrt_ctx *ctx, uint64_t id,
     idempotency->n++;
     idempotency->n_early += key_entry->is_early;
     idempotency->bytes += sizeof *key_entry;
-    ctx->key_entry = key_entry;
+    ctx->handling.key_entry = key_entry;
     return RPCRT__IDEMPOTENCY_RUN;
 }
 
@@ -565,7 +568,7 @@ rpcrt__idempotency_end(struct rpcrt_ctx *ctx)
 {
     struct rpcrt_server *server = ctx->server;
     struct rpcrt__idempotency *idempotency = &server->idempotency;
-    struct rpcrt__idempotency_entry *key_entry = ctx->key_entry;
+    struct rpcrt__idempotency_entry *key_entry = ctx->handling.key_entry;
     struct rpcrt__cached_reply cached = rpcrt__cached_from_call(ctx);
     struct rpcrt__cached_reply kept = cached;
     uint8_t *block = rpcrt__cached_copy(
@@ -573,14 +576,14 @@ rpcrt__idempotency_end(struct rpcrt_ctx *ctx)
     size_t size = rpcrt__cached_size(&cached);
     struct rpcrt__list waiting;
 
-    ctx->key_entry = NULL;
+    ctx->handling.key_entry = NULL;
     rpcrt__list_init(&waiting);
     pthread_mutex_lock(&idempotency->lock);
     if (key_entry->was_awaited) {
         rpcrt__turns_unpark(server, &key_entry->waiting, &waiting);
     }
     key_entry->is_running = false;
-    if (ctx->refused) {
+    if (ctx->handling.refused) {
         drop(idempotency, key_entry); /* the call didn't run, so a retry may
                                          run */
     } else {
@@ -594,7 +597,7 @@ rpcrt__idempotency_end(struct rpcrt_ctx *ctx)
     }
     pthread_mutex_unlock(&idempotency->lock);
     rpcrt__free(block);
-    reply_to_waiters(&waiting, &cached, ctx->refused);
+    reply_to_waiters(&waiting, &cached, ctx->handling.refused);
 }
 
 bool

@@ -56,8 +56,8 @@ rpcrt__check_borrowed(struct rpcrt_ctx *ctx,
             rpcrt__arena_unused(&ctx->stream->arena, &stale.discarded);
     }
     if ((stale.released == NULL && stale.discarded_size == 0) ||
-        rpcrt__stale_check(method->reply, ctx->reply, "reply", dead_stack,
-                           why_stale, &stale, &why) == RPCRT_OK) {
+        rpcrt__stale_check(method->reply, ctx->handling.reply, "reply",
+                           dead_stack, why_stale, &stale, &why) == RPCRT_OK) {
         return RPCRT_OK;
     }
     return rpcrt__error_set(&ctx->result, RPCRT_INTERNAL, "%s: %s",

@@ -40,17 +40,18 @@ rpcrt__record_of(struct rpcrt_ctx *ctx, bool has_result)
         .method = ctx->served->method->path,
         .peer = ctx->session->address,
         .call_id = "",
-        .duration_us = (rpcrt__now_ns() - ctx->started_ns) / 1000,
-        .request_size = ctx->request_size,
+        .duration_us = (rpcrt__now_ns() - ctx->input.started_ns) / 1000,
+        .request_size = ctx->input.size,
         .n_requests = rpcrt__ctx_client_streams(ctx) ? 0 : 1};
 
     if (has_result) {
         record.code = ctx->result.code;
-        record.message = record.code != RPCRT_OK && ctx->log_text != NULL
-                             ? ctx->log_text
-                             : ctx->result.text;
-        record.reply_size = ctx->out_size;
-        record.n_replies = ctx->out != NULL ? 1 : 0;
+        record.message =
+            record.code != RPCRT_OK && ctx->failure.log_text != NULL
+                ? ctx->failure.log_text
+                : ctx->result.text;
+        record.reply_size = ctx->output.size;
+        record.n_replies = ctx->output.bytes != NULL ? 1 : 0;
     }
     if (ctx->stream != NULL) {
         record.request_size += ctx->stream->received;
@@ -170,7 +171,7 @@ rpcrt__report_message(struct rpcrt_ctx *ctx, bool is_reply)
 static bool
 is_quick(struct rpcrt_ctx *ctx)
 {
-    size_t size = ctx->out_size;
+    size_t size = ctx->output.size;
 
     if (ctx->stream != NULL) {
         pthread_mutex_lock(&ctx->session->lock);
@@ -193,8 +194,8 @@ log_late_error(struct rpcrt_ctx *ctx, const struct rpcrt_call_record *record)
     unsigned n;
 
     if (record->code == RPCRT_OK || record->code == RPCRT_CANCELLED ||
-        record->code == RPCRT_DEADLINE_EXCEEDED || ctx->refused ||
-        ctx->origin != RPCRT_ORIGIN_HANDLER ||
+        record->code == RPCRT_DEADLINE_EXCEEDED || ctx->handling.refused ||
+        ctx->failure.origin != RPCRT_ORIGIN_HANDLER ||
         rpcrt__ended_by_shutdown(record) || !ctx->server->chain.has_loggers ||
         !take_quota(ctx->server, RPCRT_OK, &n)) {
         return;
@@ -241,12 +242,12 @@ rpcrt__report_returned(struct rpcrt_ctx *ctx,
         return;
     }
     report_init(ret_report, ctx, record, bits);
-    if (ctx->is_rejected) {
-        ret_report->n_observing = ctx->n_intercepted;
+    if (ctx->handling.is_rejected) {
+        ret_report->n_observing = ctx->handling.n_intercepted;
     }
-    if (ctx->is_shed) {
+    if (ctx->handling.is_shed) {
         limit_rate(ret_report);
-    } else if (ctx->started_ns + record->duration_us * 1000 >=
+    } else if (ctx->input.started_ns + record->duration_us * 1000 >=
                ctx->parent.deadline_ns) {
         /* The timer is late, but the client's wasn't. */
         ret_report->outcome.record.code = RPCRT_DEADLINE_EXCEEDED;

@@ -44,7 +44,8 @@ rpcrt__stream_new(struct rpcrt_ctx *ctx)
         rpcrt__metadata_get(&ctx->metadata, RPCRT__CHANNEL_WATCH, NULL) != NULL;
     rpcrt__inflow_init(&stream->in, options->stream_window);
     stream->in.copies_strings = options->replace_zeros;
-    stream->in.type = ctx->json == 0 ? ctx->served->method->request : NULL;
+    stream->in.type =
+        ctx->input.json == 0 ? ctx->served->method->request : NULL;
     rpcrt__outflow_init(&stream->out, ctx->session->stream_window,
                         RPCRT_STREAM_QUEUE);
     stream->out.high_rtt =
@@ -593,7 +594,7 @@ ask_for_body(struct rpcrt__stream *stream)
     struct rpcrt_ctx *ctx = stream->ctx;
     struct rpcrt__deferred deferred;
 
-    if (stream->n_received == 1 && (ctx->json & RPCRT__JSON_ROUTE) != 0 &&
+    if (stream->n_received == 1 && (ctx->input.json & RPCRT__JSON_ROUTE) != 0 &&
         stream->in.owed > 0 && !stream->in.ended &&
         rpcrt__list_empty(&stream->in.pieces)) {
         stream->asks_for_body = true;
@@ -806,12 +807,12 @@ pack(struct rpcrt__stream *stream, const ProtobufCMessage *message,
     struct rpcrt__error why;
     size_t size;
 
-    if (ctx->build_code != RPCRT_OK) {
-        (void)rpcrt__error_set(&why, (enum rpcrt_code)ctx->build_code, "%s",
-                               ctx->result.text);
+    if (ctx->handling.build_code != RPCRT_OK) {
+        (void)rpcrt__error_set(&why, (enum rpcrt_code)ctx->handling.build_code,
+                               "%s", ctx->result.text);
         return fail_unlocked(stream, &why);
     }
-    if (ctx->json == 0 && !rpcrt__asan_rejects(message)) {
+    if (ctx->input.json == 0 && !rpcrt__asan_rejects(message)) {
         *ret_piece = rpcrt__piece_pack(method->reply, message,
                                        ctx->session->message_size_max);
         if (*ret_piece != NULL) {
@@ -822,7 +823,7 @@ pack(struct rpcrt__stream *stream, const ProtobufCMessage *message,
         RPCRT_OK) {
         return fail_unlocked(stream, &why);
     }
-    if (ctx->json != 0) {
+    if (ctx->input.json != 0) {
         return pack_json(stream, message, ret_piece);
     }
     size = rpcrt__packed_size(message);

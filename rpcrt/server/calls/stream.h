@@ -193,7 +193,7 @@ void rpcrt__stream_await_unpacked(struct rpcrt_ctx *ctx,
                                   const ProtobufCMessage *message);
 
 /* Start the first event callback after a handler has returned with
- * ctx->holds_events set. If `continues` is false, the call has ended, and the
+ * ctx->handling.holds_events set. If `continues` is false, the call has ended, and the
  * callback is removed instead. `ctx` may have been recycled afterwards. */
 void rpcrt__stream_begin_events(struct rpcrt_ctx *ctx, bool continues);
 

@@ -77,7 +77,7 @@ rpcrt__stream_begin_events(struct rpcrt_ctx *ctx, bool continues)
 {
     struct rpcrt__stream *stream = ctx->stream;
 
-    ctx->holds_events = false;
+    ctx->handling.holds_events = false;
     if (continues && ctx->served->may_block) {
         submit(stream); /* Run the callback in a task, because this thread still
                            counts against streams_max. */
@@ -152,7 +152,7 @@ rpcrt_ctx_on_event(struct rpcrt_ctx *ctx, rpcrt_ctx_event_fn *fn, void *arg)
     if (!is_in_handler(ctx)) {
         rpcrt__stream_notify(stream);
     } else if (claim(stream)) {
-        ctx->holds_events = true;
+        ctx->handling.holds_events = true;
     }
     pthread_mutex_unlock(&ctx->session->lock);
     return RPCRT_LATER;

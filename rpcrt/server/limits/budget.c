@@ -198,7 +198,7 @@ rpcrt__budget_check_start(struct rpcrt_ctx *ctx, struct rpcrt__error *ret_why)
     struct rpcrt_server *server = ctx->server;
 
     while (rpcrt__budget_used(server) > server->options.memory_bytes_max &&
-           !is_exempt(ctx, ctx->request_size)) {
+           !is_exempt(ctx, ctx->input.size)) {
         bool displaces;
 
         pthread_mutex_lock(&ctx->session->lock);

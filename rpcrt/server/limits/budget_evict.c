@@ -30,7 +30,7 @@ awaits_client(const struct rpcrt_ctx *ctx)
 {
     return ctx->unfinished > 0 ||
            rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY) ||
-           (ctx->handled && ctx->may_hold_worker) ||
+           (ctx->handled && ctx->output.may_hold_worker) ||
            (ctx->stream != NULL && ctx->stream->out.queued > 0);
 }
 
@@ -63,7 +63,7 @@ holdings_of(struct rpcrt__session *session)
         holdings.bytes += bytes_of(ctx);
         if (awaits_client(ctx)) {
             holdings.progress +=
-                ctx->by_id.id + ctx->unfinished + ctx->out_sent +
+                ctx->by_id.id + ctx->unfinished + ctx->output.sent +
                 (ctx->stream != NULL ? ctx->stream->out_moved : 0);
         }
     }

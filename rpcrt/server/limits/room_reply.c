@@ -73,7 +73,7 @@ rpcrt__room_parks(struct rpcrt_ctx *ctx)
     size_t size;
 
     /* A single worker keeps the calls in order. */
-    if (ctx->stream != NULL || ctx->is_shed ||
+    if (ctx->stream != NULL || ctx->handling.is_shed ||
         ctx->server->options.workers_max == 1) {
         return false;
     }
@@ -86,7 +86,7 @@ rpcrt__room_parks(struct rpcrt_ctx *ctx)
     }
     if (claim != NULL) {
         if (ctx->task.started_ns == 0) { /* non-blocking: go on on a worker */
-            ctx->queued_ns = rpcrt__now_ns();
+            ctx->handling.queued_ns = rpcrt__now_ns();
             ctx->task.lane = &ctx->served->worker_lane;
             ctx->task.client = &session->waits_for.worker;
         }
@@ -104,7 +104,7 @@ rpcrt__room_await_reply(struct rpcrt_ctx *ctx)
     struct rpcrt__session *session = ctx->session;
     struct rpcrt__room *room = &session->room;
     uint64_t call = ctx->by_id.id;
-    size_t size = less(ctx->out_size, ctx->charged);
+    size_t size = less(ctx->output.size, ctx->charged);
     struct rpcrt__fill fill;
     struct rpcrt__claim *claim;
     bool fits;
@@ -120,7 +120,7 @@ rpcrt__room_await_reply(struct rpcrt_ctx *ctx)
         rpcrt__fill_admits(&fill, RPCRT__OUT, size, false) ||
         size <= rpcrt__fill_left(&fill, fill.ceiling - rpcrt__fill_step(&fill));
     if ((fits && !rpcrt__room_holds_worker(room)) || size == 0 ||
-        ctx->out_size > fill.limit ||
+        ctx->output.size > fill.limit ||
         (claim = rpcrt__claim_new(session, call, RPCRT__OUT, size)) == NULL) {
         return true;
     }

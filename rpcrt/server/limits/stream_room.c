@@ -43,11 +43,11 @@ rpcrt__stream_await_unpacked(struct rpcrt_ctx *ctx,
     size_t size = 0;
 
     if (rpcrt__session_is_crowded(ctx->session) &&
-        ctx->build_code == RPCRT_OK &&
+        ctx->handling.build_code == RPCRT_OK &&
         rpcrt__codec_check(ctx, message, &rpcrt__no_dead_stack, &why) ==
             RPCRT_OK) {
         size = rpcrt__packed_size(message);
-        size += ctx->json != 0 ? size / 3 : 0; /* for base64 */
+        size += ctx->input.json != 0 ? size / 3 : 0; /* for base64 */
     }
     pthread_mutex_lock(&ctx->session->lock);
     if (size > RPCRT__UNASKED_MAX) {

@@ -227,7 +227,7 @@ static void
 shed(struct rpcrt_ctx *ctx, struct batch *batch)
 {
     dequeue(ctx);
-    ctx->is_shed = true;
+    ctx->handling.is_shed = true;
     rpcrt__list_append(&batch->shed, &ctx->task.node);
 }
 
@@ -472,7 +472,7 @@ rpcrt__turns_timeout_of(struct rpcrt__lane_place *place,
     ctx = RPCRT__ELEMENT(task, struct rpcrt_ctx, task);
     *ret_deadline_ns = ctx->parent.deadline_ns;
     return ctx->stream == NULL && ctx->parent.deadline_ns != RPCRT__NEVER
-               ? ctx->parent.deadline_ns - ctx->started_ns
+               ? ctx->parent.deadline_ns - ctx->input.started_ns
                : 0;
 }
 
@@ -493,7 +493,7 @@ run_of(const struct rpcrt_ctx *ctx)
                           ? rpcrt__earlier(deadline_ns, rpcrt__now_ns())
                           : RPCRT__NEVER;
     }
-    return (struct rpcrt__lane_run){ctx->started_ns, ctx->task.started_ns,
+    return (struct rpcrt__lane_run){ctx->input.started_ns, ctx->task.started_ns,
                                     deadline_ns};
 }
 
@@ -504,12 +504,12 @@ rpcrt__turns_leave(struct rpcrt_ctx *ctx)
     struct batch batch;
 
     rpcrt__executor_note_run(&ctx->task, &run);
-    if (!takes_turns(ctx->server, ctx->served) || ctx->is_shed) {
+    if (!takes_turns(ctx->server, ctx->served) || ctx->handling.is_shed) {
         return;
     }
     lock(ctx->server, &batch);
     if (ctx->turn.state == RPCRT__TURN_RUNNING && ctx->turn.started_ns != 0 &&
-        !ctx->refused) {
+        !ctx->handling.refused) {
         learn_time(ctx, batch.now_ns);
         rpcrt__lanes_learn(&ctx->served->turns.lane, &run, batch.now_ns);
     }

@@ -36,7 +36,7 @@ enum rpcrt_code
 rpcrt__port_find(struct rpcrt_server *server, const char *address, bool tls,
                  struct rpcrt__error *ret_error, struct rpcrt__port **ret_port)
 {
-    struct rpcrt__port *port = &server->native;
+    struct rpcrt__port *port = &server->builtin;
     enum rpcrt_code code;
 
     for (struct rpcrt__port *other = port; other != NULL; other = other->next) {
@@ -45,7 +45,7 @@ rpcrt__port_find(struct rpcrt_server *server, const char *address, bool tls,
             port = begins_with(address, *scheme) ? other : port;
         }
     }
-    if (server->native.next == NULL &&
+    if (server->builtin.next == NULL &&
         (begins_with(address, "http:") || begins_with(address, "https:") ||
          begins_with(address, "http+") || begins_with(address, "https+") ||
          begins_with(address, "unix:") ||
@@ -120,7 +120,7 @@ static void *
 port_context(const struct rpcrt_server *server,
              const struct rpcrt__server_transport *transport)
 {
-    const struct rpcrt__port *port = server->native.next;
+    const struct rpcrt__port *port = server->builtin.next;
 
     while (port != NULL && port->transport != transport) {
         port = port->next;
@@ -157,8 +157,8 @@ port_add(struct rpcrt_server *server,
                                  .transport = transport,
                                  .protocol = rpcrt__server_protocols.added,
                                  .context = context,
-                                 .next = server->native.next};
-    server->native.next = port;
+                                 .next = server->builtin.next};
+    server->builtin.next = port;
     return RPCRT_OK;
 }
 
@@ -167,7 +167,7 @@ rpcrt__ports_free(struct rpcrt_server *server)
 {
     rpcrt__localhost_forget(server);
     rpcrt__handshakes_stop(&server->handshakes);
-    for (struct rpcrt__port *port = &server->native; port != NULL;
+    for (struct rpcrt__port *port = &server->builtin; port != NULL;
          port = port->next) {
         if (port->link != NULL) {
             port->transport->free(port->link);
@@ -179,11 +179,11 @@ rpcrt__ports_free(struct rpcrt_server *server)
 void
 rpcrt__ports_close(struct rpcrt_server *server)
 {
-    server->native.transport->close(server->native.context);
-    while (server->native.next != NULL) {
-        struct rpcrt__port *port = server->native.next;
+    server->builtin.transport->close(server->builtin.context);
+    while (server->builtin.next != NULL) {
+        struct rpcrt__port *port = server->builtin.next;
 
-        server->native.next = port->next;
+        server->builtin.next = port->next;
         port->transport->close(port->context);
         rpcrt__free(port);
     }

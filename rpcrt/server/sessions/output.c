@@ -23,14 +23,14 @@ rpcrt__ctx_has_output(const struct rpcrt_ctx *ctx)
 {
     const struct rpcrt__stream *stream = ctx->stream;
 
-    if (ctx->headers_state == RPCRT__HEADERS_DUE) {
+    if (ctx->output.headers_state == RPCRT__HEADERS_DUE) {
         return true;
     }
     if (stream != NULL &&
         (stream->asks_for_body || rpcrt__inflow_owes(&stream->in))) {
         return true;
     }
-    return !ctx->transport_full &&
+    return !ctx->output.is_paused &&
            (stream == NULL
                 ? rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY)
                 : rpcrt__outflow_ready(&stream->out, false) ||
@@ -43,11 +43,11 @@ rpcrt__ctx_output_size(const struct rpcrt_ctx *ctx)
 {
     size_t size = rpcrt__ctx_reply_left(ctx);
 
-    size +=
-        rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY) && ctx->status != NULL
-            ? ctx->status_size
-            : 0;
-    if (ctx->headers_state == RPCRT__HEADERS_DUE) {
+    size += rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_READY) &&
+                    ctx->output.status != NULL
+                ? ctx->output.status_size
+                : 0;
+    if (ctx->output.headers_state == RPCRT__HEADERS_DUE) {
         size += ctx->headers.encoded_size;
     }
     if (ctx->stream != NULL && !is_held_back(ctx)) {
@@ -94,7 +94,7 @@ static bool
 charge(struct rpcrt__session *session, struct rpcrt_ctx *ctx,
        struct rpcrt__deferred *deferred)
 {
-    size_t size = ctx->out_size;
+    size_t size = ctx->output.size;
 
     if (size > ctx->charged &&
         !(ctx->served->is_health && size <= RPCRT__BUDGET_SMALL) &&
@@ -102,7 +102,7 @@ charge(struct rpcrt__session *session, struct rpcrt_ctx *ctx,
                                    size - ctx->charged, deferred)) {
         return false;
     }
-    ctx->reply_stage = RPCRT__REPLY_CHARGED;
+    ctx->output.stage = RPCRT__REPLY_CHARGED;
     rpcrt__room_add_reply(&session->room, size);
     rpcrt__session_charge(ctx, &ctx->charged, size);
     if (session->room.n_claims > 0) {
@@ -122,7 +122,7 @@ queue(struct rpcrt_ctx *ctx, struct rpcrt__deferred *deferred)
     rpcrt__ctx_await_callbacks(ctx);
     rpcrt__ctx_handled(ctx, deferred);
     if (ctx->released ||
-        (ctx->may_hold_worker && !rpcrt__room_await_reply(ctx))) {
+        (ctx->output.may_hold_worker && !rpcrt__room_await_reply(ctx))) {
         return;
     }
     if (ctx->stream != NULL) {
@@ -130,7 +130,7 @@ queue(struct rpcrt_ctx *ctx, struct rpcrt__deferred *deferred)
     }
     if (charge(session, ctx, deferred)) {
         rpcrt__ctx_close_headers(ctx);
-        ctx->reply_stage = RPCRT__REPLY_READY;
+        ctx->output.stage = RPCRT__REPLY_READY;
         rpcrt__session_refresh(ctx);
         return;
     }

@@ -40,8 +40,9 @@ prepare(struct rpcrt_ctx *ctx)
     struct rpcrt__error error;
 
     return rpcrt__ctx_admit(ctx) == RPCRT_OK &&
-           rpcrt__codec_read(ctx, ctx->request, ctx->request_size, false,
-                             &ctx->arena, &ctx->message, &error) == RPCRT_OK;
+           rpcrt__codec_read(ctx, ctx->input.bytes, ctx->input.size, false,
+                             &ctx->arena, &ctx->input.message,
+                             &error) == RPCRT_OK;
 }
 
 /* Pass a batch of calls, linked by ctx->task.node, to a prefetch callback
@@ -62,7 +63,7 @@ prefetch(struct rpcrt__list *ready)
             group.served = ctx->served;
             if (prepare(ctx)) {
                 group.calls[group.n] = ctx;
-                group.requests[group.n++] = ctx->message;
+                group.requests[group.n++] = ctx->input.message;
             }
         }
     }

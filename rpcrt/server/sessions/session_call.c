@@ -123,9 +123,10 @@ read_ns(struct rpcrt__session *session)
 static void
 await_rest(struct rpcrt_ctx *ctx)
 {
-    ctx->complete_by_ns = rpcrt__deadline_ns(
-        ctx->started_ns, ctx->session->request_ms +
-                             ctx->request_got / ctx->session->slowest_bytes_ms);
+    ctx->input.complete_by_ns =
+        rpcrt__deadline_ns(ctx->input.started_ns,
+                           ctx->session->request_ms +
+                               ctx->input.got / ctx->session->slowest_bytes_ms);
 }
 
 /* ctx.h states this limit. */
@@ -145,8 +146,8 @@ keep_user_agent(struct rpcrt_ctx *ctx, const char *agent,
     if (agent[size] != '\0' || size > USER_AGENT_SIZE_MAX) {
         return RPCRT_OK;
     }
-    ctx->user_agent = rpcrt__arena_copy(&ctx->arena, agent, size);
-    if (ctx->user_agent == NULL) {
+    ctx->input.user_agent = rpcrt__arena_copy(&ctx->arena, agent, size);
+    if (ctx->input.user_agent == NULL) {
         return rpcrt__arena_error(&ctx->arena, size + 1, why);
     }
     return RPCRT_OK;
@@ -172,29 +173,28 @@ fill(struct rpcrt_ctx *ctx, const struct rpcrt__call_open *open,
     if (open->metadata_size > RPCRT_TRACESTATE_SIZE) {
         rpcrt__ctx_shorten_trace(ctx);
     }
-    ctx->request = rpcrt__alloc_incoming(
-        &ctx->arena, ctx->json == 0 ? ctx->served->method->request : NULL,
+    ctx->input.bytes = rpcrt__alloc_incoming(
+        &ctx->arena, ctx->input.json == 0 ? ctx->served->method->request : NULL,
         open->message_size, open->data, open->data_size);
-    if (ctx->request == NULL) {
+    if (ctx->input.bytes == NULL) {
         return rpcrt__arena_error(&ctx->arena, open->message_size, why);
     }
     if (open->data_size > 0) {
-        rpcrt__bulk_copy(ctx->request, open->data, open->data_size);
+        rpcrt__bulk_copy(ctx->input.bytes, open->data, open->data_size);
     }
-    ctx->request_got = open->data_size;
-    ctx->request_size = open->message_size;
+    ctx->input.got = open->data_size;
+    ctx->input.size = open->message_size;
     ctx->parent.deadline_ns = RPCRT__NEVER;
-    ctx->complete_by_ns = RPCRT__NEVER;
+    ctx->input.complete_by_ns = RPCRT__NEVER;
     if (open->timeout_ms != 0 || open->deadline_ns != 0 ||
-        ctx->server->chain.n_items > 0 ||
-        ctx->request_got < ctx->request_size) {
-        ctx->started_ns = read_ns(ctx->session);
+        ctx->server->chain.n_items > 0 || ctx->input.got < ctx->input.size) {
+        ctx->input.started_ns = read_ns(ctx->session);
         ctx->parent.deadline_ns =
             open->deadline_ns != 0
                 ? open->deadline_ns
-                : rpcrt__deadline_ns(ctx->started_ns, open->timeout_ms);
+                : rpcrt__deadline_ns(ctx->input.started_ns, open->timeout_ms);
     }
-    if (ctx->request_got < ctx->request_size) {
+    if (ctx->input.got < ctx->input.size) {
         await_rest(ctx);
     }
     return open_stream(ctx, why);
@@ -225,14 +225,14 @@ begin_handling(struct rpcrt_ctx *ctx, struct rpcrt__ready *ready)
 {
     ctx->handled = false;
     ctx->task.started_ns = 0;
-    ctx->complete_by_ns = RPCRT__NEVER;
+    ctx->input.complete_by_ns = RPCRT__NEVER;
     ctx->session->active_ns = RPCRT__ACTIVE_RECEIVED;
     if (ctx->stream != NULL && ctx->served->may_block) {
         ctx->stream->counted = true;
         atomic_fetch_add(&ctx->server->n_streams, 1);
     }
     if (ctx->served->may_block || ctx->server->uses_event_loop) {
-        ctx->queued_ns = read_ns(ctx->session);
+        ctx->handling.queued_ns = read_ns(ctx->session);
         ctx->task.lane = &ctx->served->worker_lane;
         ctx->task.client = &ctx->session->waits_for.worker;
         rpcrt__list_append(&ready->blocking, &ctx->task.node);
@@ -263,10 +263,10 @@ admit(struct rpcrt__session *session, struct rpcrt_ctx *ctx,
     if (due_ns < session->check_ns) {
         rpcrt__session_wake(session, due_ns);
     }
-    if (ctx->request_got == ctx->request_size) {
+    if (ctx->input.got == ctx->input.size) {
         begin_handling(ctx, ready);
     } else {
-        rpcrt__ctx_set_unfinished(ctx, ctx->request_got + (size_t)1);
+        rpcrt__ctx_set_unfinished(ctx, ctx->input.got + (size_t)1);
     }
 }
 
@@ -329,15 +329,15 @@ rpcrt__session_open_call(struct rpcrt__session *session,
         return rpcrt__error_busy(ret_why, NO_MEMORY);
     }
     ctx->served = served;
-    ctx->stamp_flags = open->stamp_flags;
+    ctx->input.stamp_flags = open->stamp_flags;
     if (open->stamp_flags != 0) {
-        ctx->stamp = open->stamp;
+        ctx->input.stamp = open->stamp;
     }
-    ctx->json = open->json;
-    ctx->is_probe = open->is_probe;
+    ctx->input.json = open->json;
+    ctx->input.is_probe = open->is_probe;
     if ((open->json & RPCRT__JSON_ROUTE) != 0) {
-        ctx->transcoder = open->transcoder;
-        ctx->reply_field = open->reply_field;
+        ctx->input.transcoder = open->transcoder;
+        ctx->input.reply_field = open->reply_field;
     }
     if (rpcrt__ctx_streams(ctx)) {
         rpcrt__arena_slim(&ctx->arena); /* a stream may be idle for days */
@@ -417,19 +417,20 @@ rpcrt__session_data(struct rpcrt__session *session,
     if (data->size == 0) {
         return RPCRT_OK;
     }
-    if (data->size > ctx->request_size - ctx->request_got) {
+    if (data->size > ctx->input.size - ctx->input.got) {
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
                                 "protocol: request of call %" PRIu64
                                 " is longer than announced",
                                 data->call);
     }
-    rpcrt__bulk_copy(ctx->request + ctx->request_got, data->bytes, data->size);
-    ctx->request_got += data->size;
-    if (ctx->request_got == ctx->request_size) {
+    rpcrt__bulk_copy(ctx->input.bytes + ctx->input.got, data->bytes,
+                     data->size);
+    ctx->input.got += data->size;
+    if (ctx->input.got == ctx->input.size) {
         rpcrt__ctx_set_unfinished(ctx, 0);
         begin_handling(ctx, ready);
     } else {
-        rpcrt__ctx_set_unfinished(ctx, ctx->request_got + (size_t)1);
+        rpcrt__ctx_set_unfinished(ctx, ctx->input.got + (size_t)1);
         await_rest(ctx);
     }
     return RPCRT_OK;

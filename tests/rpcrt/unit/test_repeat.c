@@ -38,7 +38,7 @@ ctx_begin(struct rpcrt_ctx *ctx, struct rpcrt_server *server, const char *key)
 static void
 ctx_end(struct rpcrt_ctx *ctx)
 {
-    if (ctx->key_entry != NULL) {
+    if (ctx->handling.key_entry != NULL) {
         rpcrt__idempotency_end(ctx);
     }
     rpcrt__arena_fini(&ctx->arena);
