@@ -4,10 +4,20 @@
  */
 #include "client/connections/transport.h"
 #include "http/runtime/connection.h"
+#include "http/runtime/session.h"
 #include "native/client/protocol.h"
+#include "native/server/port.h"
+#include "server/protocol.h"
 
 #include <rpcrt/channel.h>
 #include <string.h>
+
+/* -- servers --------------------------------------------------------------- */
+
+const struct rpcrt__server_protocols rpcrt__server_protocols = {
+    .builtin = &rpcrt__native_server_protocol,
+    .builtin_transport = &rpcrt__native_server_transport,
+    .added = &rpcrt__http_server_protocol};
 
 /* -- clients --------------------------------------------------------------- */
 

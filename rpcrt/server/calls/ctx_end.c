@@ -8,7 +8,6 @@
  */
 #include "server/sessions/session.h"
 
-#include "native/wire/native.h"
 #include "server/calls/stream.h"
 
 static const struct rpcrt__cut timed_out = {.code = RPCRT_DEADLINE_EXCEEDED,
@@ -52,7 +51,8 @@ end_unstarted(struct rpcrt_ctx *ctx)
 {
     struct rpcrt__list tasks;
 
-    ctx->admission_checked = false; /* a parked call has been admitted */
+    ctx->handling.admission_checked =
+        false; /* a parked call has been admitted */
     rpcrt__list_init(&tasks);
     rpcrt__list_append(&tasks, &ctx->task.node);
     rpcrt__ender_submit(ctx->server, &tasks);
@@ -180,8 +180,9 @@ detach(struct rpcrt_ctx *ctx, bool is_timeout)
     rpcrt__list_remove(&ctx->live);
     rpcrt__list_remove(&ctx->outbox);
     session->n_live--;
-    rpcrt__room_remove_reply(&session->room,
-                             ctx->holds_reply ? ctx->charged : 0);
+    rpcrt__room_remove_reply(
+        &session->room,
+        rpcrt__ctx_has_reached(ctx, RPCRT__REPLY_CHARGED) ? ctx->charged : 0);
     rpcrt__session_charge(ctx, &ctx->charged, 0);
     if (ctx->unfinished > 0) {
         rpcrt__ctx_set_unfinished(ctx, 0);
@@ -206,7 +207,7 @@ rpcrt__ctx_release(struct rpcrt_ctx *ctx, const struct rpcrt__cut *cut,
         return;
     }
     if (cut != NULL && cut->code == RPCRT_CANCELLED &&
-        rpcrt__is_nearly_due(ctx->started_ns, ctx->parent.deadline_ns)) {
+        rpcrt__is_nearly_due(ctx->input.started_ns, ctx->parent.deadline_ns)) {
         cut = &timed_out;
     }
     /* To its handler, a stalled upload without a deadline is a lost client. */
@@ -246,12 +247,12 @@ rpcrt__ctx_cut(struct rpcrt_ctx *ctx, const struct rpcrt__cut *cut,
 {
     struct rpcrt__session *session = ctx->session;
     uint64_t call = ctx->by_id.id;
-    uint8_t flags = ctx->request_got < ctx->request_size ? RPCRT__REFUSED : 0;
+    bool refused = ctx->input.got < ctx->input.size;
 
     /* Count the call first: an HTTP loop may send its status at once. */
     rpcrt__ctx_release(ctx, cut, deferred);
     /* An unfinished request is evicted only to make room for others. */
-    return rpcrt__session_fail_call(session, call, flags, cut->code, cut->text,
-                                    flags != 0 &&
+    return rpcrt__session_fail_call(session, call, refused, cut->code, cut->text,
+                                    refused &&
                                         cut->code == RPCRT_RESOURCE_EXHAUSTED);
 }

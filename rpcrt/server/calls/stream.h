@@ -122,7 +122,7 @@ RPCRT_MUST_CHECK bool rpcrt__stream_abort(struct rpcrt__stream *stream,
                                           const struct rpcrt__error *why,
                                           struct rpcrt__deferred *deferred);
 
-/* Add the `bytes` of a WINDOW frame to the send window. If this returns an
+/* Add the `bytes` that the client has granted to the send window. If this returns an
  * error, the session must end. */
 enum rpcrt_code rpcrt__stream_grant(struct rpcrt__stream *stream,
                                     uint32_t bytes,
@@ -194,7 +194,7 @@ void rpcrt__stream_await_unpacked(struct rpcrt_ctx *ctx,
                                   const ProtobufCMessage *message);
 
 /* Start the first event callback after a handler has returned with
- * ctx->holds_events set. If `continues` is false, the call has ended, and the
+ * ctx->handling.holds_events set. If `continues` is false, the call has ended, and the
  * callback is removed instead. `ctx` may have been recycled afterwards. */
 void rpcrt__stream_begin_events(struct rpcrt_ctx *ctx, bool continues);
 

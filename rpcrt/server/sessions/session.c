@@ -1,8 +1,7 @@
 /*
- * Runs a session's calls in
- * batches. Non-blocking methods run on the thread that received the message,
- * unless the server uses the program's event loop. The others go to the
- * executor.
+ * Runs a session's calls in batches. Non-blocking methods run on the thread that
+ * received the message, unless the server uses the program's event loop. The
+ * others go to the executor.
  */
 #include "server/sessions/session.h"
 
@@ -41,8 +40,9 @@ prepare(struct rpcrt_ctx *ctx)
     struct rpcrt__error error;
 
     return rpcrt__ctx_admit(ctx) == RPCRT_OK &&
-           rpcrt__codec_read(ctx, ctx->request, ctx->request_size, false,
-                             &ctx->arena, &ctx->message, &error) == RPCRT_OK;
+           rpcrt__codec_read(ctx, ctx->input.bytes, ctx->input.size, false,
+                             &ctx->arena, &ctx->input.message,
+                             &error) == RPCRT_OK;
 }
 
 /* Pass a batch of calls, linked by ctx->task.node, to a prefetch callback
@@ -63,7 +63,7 @@ prefetch(struct rpcrt__list *ready)
             group.served = ctx->served;
             if (prepare(ctx)) {
                 group.calls[group.n] = ctx;
-                group.requests[group.n++] = ctx->message;
+                group.requests[group.n++] = ctx->input.message;
             }
         }
     }
@@ -99,9 +99,7 @@ rpcrt__session_unref_many(struct rpcrt__session *session, unsigned n)
     if (atomic_fetch_sub(&session->refs, n) != n) {
         return;
     }
-    if (session->protocol->fini != NULL) {
-        session->protocol->fini(session);
-    }
+    session->protocol->fini(session);
     rpcrt__room_clear(session);
     rpcrt__idmap_fini(&session->calls);
     (void)pthread_cond_destroy(&session->notified);
