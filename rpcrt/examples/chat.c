@@ -67,11 +67,12 @@ main(int argc, char **argv)
         .routes_proto_names = true,    /* finish_reason, not finishReason */
         .routes_emit_defaults = true,  /* "index": 0 */
     };
+    const struct rpcrt_server_options options = {.log = rpcrt_log_stderr};
     const char *address = argc > 1 ? argv[1] : "http://127.0.0.1:0";
     struct rpcrt_server *server = nullptr;
     int failed = 1;
 
-    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
+    if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
         chat_serve(server, &service, nullptr) != RPCRT_OK ||
         rpcrt_http_enable(server, &http) != RPCRT_OK ||
         rpcrt_server_listen(server, address, nullptr) != RPCRT_OK) {

@@ -5,7 +5,7 @@
 #define RPCRT_HTTP_LIBRARY_H
 
 #include "client/link.h"
-#include "http/server_link.h"
+#include "http/runtime/server_link.h"
 #include "server/host.h"
 #include <string.h>
 

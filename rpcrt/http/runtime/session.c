@@ -1,11 +1,11 @@
 /*
  * A server's HTTP sessions: the functions through which the transport opens calls
- * and fetches their output, and the protocol's table. http/server_link.h has the
+ * and fetches their output, and the protocol's table. http/runtime/server_link.h has the
  * rules.
  */
 #include "http/runtime/session.h"
 
-#include "http/server_link.h"
+#include "http/runtime/server_link.h"
 #include "server/calls/stream.h"
 #include "server/sessions/session.h"
 #include "wire/status.h"
@@ -90,10 +90,10 @@ open_call(struct rpcrt__http_session *session, struct rpcrt__served *served,
         }
         code = rpcrt__session_open_call(&session->base, served, open,
                                         &session->ready, &deferred, ret_why);
+    } else if (is_revoked(session)) {
+        (void)rpcrt__error_set(ret_why, code, RPCRT__REVOKED("client"));
     } else {
-        (void)rpcrt__error_set(ret_why, code, "%s",
-                               is_revoked(session) ? RPCRT__REVOKED("client")
-                                                   : RPCRT__SHUTTING_DOWN);
+        (void)rpcrt__error_shutdown(ret_why);
     }
     rpcrt__room_use(&session->base, open->call, RPCRT__IN);
     rpcrt__intake_count(&session->base, &session->ready.intake);

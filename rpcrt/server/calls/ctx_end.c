@@ -252,7 +252,7 @@ rpcrt__ctx_cut(struct rpcrt_ctx *ctx, const struct rpcrt__cut *cut,
     /* Count the call first: an HTTP loop may send its status at once. */
     rpcrt__ctx_release(ctx, cut, deferred);
     /* An unfinished request is evicted only to make room for others. */
-    return rpcrt__session_fail_call(session, call, refused, cut->code, cut->text,
-                                    refused &&
-                                        cut->code == RPCRT_RESOURCE_EXHAUSTED);
+    return rpcrt__session_fail_call(
+        session, call, refused, cut->code, cut->text,
+        refused && cut->code == RPCRT_RESOURCE_EXHAUSTED);
 }

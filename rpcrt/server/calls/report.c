@@ -67,7 +67,7 @@ rpcrt__ctx_cause(const struct rpcrt_ctx *ctx)
 {
     /* A handler that the drain has woken ends its call in its own words. The health
      * service wakes its Watch calls itself, before `draining` is set. */
-    bool is_woken = ctx->has_woken_for_drain ||
+    bool is_woken = ctx->handling.has_woken_for_drain ||
                     (ctx->served->is_health &&
                      atomic_load(&ctx->server->delay_end_ns) != 0);
 

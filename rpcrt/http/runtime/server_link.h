@@ -7,8 +7,8 @@
  * run() and leave() start calls running, but the program's cancellation callbacks
  * may run in the other functions too.
  */
-#ifndef RPCRT_HTTP_SERVER_LINK_H
-#define RPCRT_HTTP_SERVER_LINK_H
+#ifndef RPCRT_HTTP_RUNTIME_SERVER_LINK_H
+#define RPCRT_HTTP_RUNTIME_SERVER_LINK_H
 
 #include "server/link.h"
 #include "wire/call.h"
