@@ -187,8 +187,8 @@ enum rpcrt_code rpcrt__nng_error(struct rpcrt__error *ret_error, int nng_code,
 /* -- in-use counter -------------------------------------------------------- */
 
 /* Counts the threads that are inside nng for a link. nng must not be called on
- * a socket, context or aio that is being closed, so closing waits until the
- * count is 0. */
+ * a socket, context or aio that is being closed: 1.5.2 to 1.12 can crash then.
+ * So closing waits until the count is 0. */
 struct rpcrt__in_use {
     atomic_uint inside; /* number of threads; the top bit is set once closed */
     pthread_mutex_t lock;
