@@ -208,7 +208,8 @@ is_same_list(const ProtobufCFieldDescriptor *field,
     size_t n_merged = rpcrt__member_count(field, merged);
     bool same = n_merged == n || n_merged == 2 * n;
 
-    if (n > 0 && rpcrt__is_declared_map(field)) {
+    if (n > 0 && (rpcrt__is_declared_map(field) ||
+                  rpcrt__is_map(seen->descriptor, field))) {
         return is_same_map(field, seen, merged);
     }
     for (size_t i = 0; same && n > 0 && i < n_merged; i++) {

@@ -14,10 +14,12 @@
  * that a handler chooses. With x-apply, it applies the request's mask to its reply.
  * A stream sleeps for x-sleep-ms before its replies, and for x-linger-ms after them; a drain
  * ends that. x-flush sends its headers first. KEEPALIVE_MS in the environment sets that option.
+ * PLAIN_MAPS describes the maps of the first method's request as protoc-gen-c alone does.
  */
 #include <rpcrt/details.h>
 #include <rpcrt/dynamic.h>
 #include <rpcrt/http.h>
+#include <rpcrt/pack.h>
 #include <rpcrt/rpcrt.h>
 #include <rpcrt/types.h>
 #include <rpcrt/well_known.h>
@@ -229,6 +231,16 @@ add_http(struct rpcrt_server *server, const struct rpcrt_service *service,
     return added;
 }
 
+static void
+drop_map_flags(const ProtobufCMessageDescriptor *type)
+{
+    ProtobufCFieldDescriptor *fields = (void *)(uintptr_t)type->fields;
+
+    for (unsigned i = 0; i < type->n_fields; i++) {
+        fields[i].flags &= ~RPCRT_FIELD_MAP;
+    }
+}
+
 int
 main(int argc, char **argv)
 {
@@ -254,6 +266,9 @@ main(int argc, char **argv)
         rpcrt_types_add_set(types, set, size) == RPCRT_OK &&
         rpcrt_types_link(types) == RPCRT_OK) {
         service = rpcrt_types_service_at(types, 0);
+    }
+    if (service != NULL && getenv("PLAIN_MAPS") != NULL) {
+        drop_map_flags(service->methods[0].request);
     }
     if (service != NULL && rpcrt_server_new(&options, &server) == RPCRT_OK &&
         rpcrt_server_add(server, service, glue, service, NULL) == RPCRT_OK &&

@@ -133,8 +133,7 @@ MASKS = [
     ("/cards/1", '{"readMask": "id", "updateMask": null, "done": false, "back": {"readMask": ""}}', "done back.read_mask"),
     ("/cards/1", '{"done": false, "updateMask": "title"}', "title"),
     ("/switches", '{"done": false}', "done"),
-    ("/entries/1", '{"done": false, "owner": {"name": ""}}', "done owner.name"),
-    *((path, '{"owner": {"name": "a"}}', "") for path in ("/starts", "/wrappers/1")),
+    ("/wrappers/1", '{"owner": {"name": "a"}, "etag": "1"}', ""),
     ("/batches", '{"tasks": [{"done": true}]}', ""),
 ]
 STORED = {"id": "1", "longTitle": "t", "done": True, "owner": {"name": "n", "email": "e"},
@@ -398,6 +397,8 @@ def main() -> None:
             check_flat_updates(port, pool)
             check_merge_patches(port, pool)
             check_merge_routes(port, ["PATCH /tasks/{task.id}", "PATCH /owners/{task.owner.name}"])
+        with serve("env", "PLAIN_MAPS=1", *plain) as port:
+            check_cases(port, pool, [case for case in STRAY_BODIES if "?flags" in case.line])
         with serve(*lax) as port:
             check_cases(port, pool, URLS + LAX)
             check_masks(port, pool)
@@ -416,7 +417,7 @@ def main() -> None:
         check_warnings(lax, [
             Case("PATCH /tasks/1", '{"done": false}', ""),
             Case("PATCH /cards/1", '{"done": false}', ""),
-            Case("PATCH /wrappers/1", '{"done": false}', "can't be derived"),
+            Case("PATCH /wrappers/1", '{"etag": ""}', "can't be derived"),
             Case("PATCH /flat", '{"fields": "id"}', ""),
             Case("PATCH /flat", '{"id": 0, "fields": ""}', "can't be derived"),
             Case("DELETE /ids/7", '{"id": 7, "x": 1}', ""),
