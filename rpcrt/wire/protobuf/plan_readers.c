@@ -121,8 +121,10 @@ rpcrt__plan_readers(struct rpcrt__plan *plan)
     char *blank = (char *)(readers + type->n_fields);
     uint8_t n_required = 0;
 
-    /* The decoder has one word for the required fields, and offsets have 16 bits. */
+    /* The decoder has one word for the required fields, and offsets and indexes
+     * have 16 bits. */
     if (plan->n_required > 64 || type->sizeof_message > UINT16_MAX ||
+        type->n_fields > UINT16_MAX ||
         type->sizeof_message > 32 + 32 * (size_t)type->n_fields) {
         return;
     }
