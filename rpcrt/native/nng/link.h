@@ -11,7 +11,7 @@
 
 #include "client/link.h"
 #include "server/link.h"
-#include "wire/gaps.h"
+#include "native/wire/gaps.h"
 
 /* -- messages -------------------------------------------------------------- */
 

@@ -5,7 +5,7 @@
 #define RPCRT_NATIVE_WIRE_FLOW_FRAMES_H
 
 #include "wire/flow.h"
-#include "wire/gaps.h"
+#include "native/wire/gaps.h"
 
 /* Write the next DATA frame of a flow that is ready. With `with_end`, the
  * stream's last frame gets the END flag. Returns the end of the frame, or NULL

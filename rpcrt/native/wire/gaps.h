@@ -3,8 +3,8 @@
  * body, but haven't been copied there. The transport sends them from where they
  * were packed, and fills only the gaps that the socket doesn't accept at once.
  */
-#ifndef RPCRT_WIRE_GAPS_H
-#define RPCRT_WIRE_GAPS_H
+#ifndef RPCRT_NATIVE_WIRE_GAPS_H
+#define RPCRT_NATIVE_WIRE_GAPS_H
 
 #include "core/bulk.h"
 #include "core/share.h"

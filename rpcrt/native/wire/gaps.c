@@ -1,4 +1,4 @@
-#include "wire/gaps.h"
+#include "native/wire/gaps.h"
 
 bool
 rpcrt__gaps_add(struct rpcrt__gaps *gaps, uint8_t *at,
