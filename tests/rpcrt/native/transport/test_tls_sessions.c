@@ -269,6 +269,36 @@ Test(tls_sessions, reload_notices_each_kind_of_change, .timeout = 60)
     }
 }
 
+/* Dial through a proxy that cuts every handshake, and return the number of connections. */
+static uint64_t
+count_failed_dials(struct bed *bed)
+{
+    struct proxy_stats before, after;
+
+    proxy_get_stats(bed->proxy, &before);
+    cr_assert_eq(
+        tls_client_redial(&bed->client, &bed->pair, bed->address, "localhost"),
+        RPCRT_UNAVAILABLE);
+    proxy_get_stats(bed->proxy, &after);
+    return after.connections - before.connections;
+}
+
+/* The session may be the reason for the failure, so a full handshake follows at once. */
+Test(tls_sessions, client_dials_again_only_if_it_has_offered_a_session,
+     .timeout = 60)
+{
+    const struct proxy_plan plan = {.faults[PROXY_UP].close_after_bytes = 1};
+    struct proxy_error error;
+
+    BED(bed, "client", false);
+    cr_assert_eq(proxy_set_plan(bed.proxy, &plan, &error), RPCRT_OK, "%s",
+                 error.text);
+    cr_expect_eq(count_failed_dials(&bed), 2);
+    cr_expect_null(strstr(bed.client.error.text, "resume"), "%s",
+                   bed.client.error.text);
+    cr_expect_eq(count_failed_dials(&bed), 1);
+}
+
 Test(tls_sessions, expired_server_is_not_resumed, .timeout = 60)
 {
     BED(bed, NULL, true);
