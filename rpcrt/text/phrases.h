@@ -45,7 +45,8 @@
 #define RPCRT__SAYS_OTHER_AUTHORITY "may need another authority"
 #define RPCRT__SAYS_SERVER_TAKES ", the server takes "
 #define RPCRT__SAYS_BAD_ANSWER "the server's answer: "
-/* The end of a message that names an option such as message_size_max or arena_size_max. */
-#define RPCRT__SAYS_SIZE_OPTION "_size_max)"
+/* The ends of messages that name the option which is too small. */
+#define RPCRT__SAYS_MESSAGE_LIMIT "message_size_max)"
+#define RPCRT__SAYS_ARENA_LIMIT "arena_size_max)"
 
 #endif

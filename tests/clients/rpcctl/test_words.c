@@ -5,6 +5,7 @@
  */
 #include "clients/rpcctl/desk.h"
 
+#include <rpcrt/http.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -141,4 +142,30 @@ Test(rpcctl_words, let_large_replies_come, .timeout = 60)
     EXPECT_EXIT(&desk, 2,
                 RPCCTL(&desk, "call", "Echo", "--reply-size-max", "8X"));
     EXPECT_IN(desk.result.err, "a number of bytes like 65536, 64K or 2G");
+}
+
+static enum rpcrt_code
+allow_more_metadata(struct rpcrt_server *server, void *)
+{
+    return rpcrt_http_enable(
+        server, &(struct rpcrt_http_options){.metadata_size_max = 16 << 10});
+}
+
+/* The server repeats the request's metadata, which nearly fills 8 KiB, and adds to it. */
+Test(rpcctl_words, suggest_no_flag_for_too_much_metadata, .timeout = 60)
+{
+    char header[8200];
+
+    DESK(desk, NULL);
+    bed_open_with(&desk.bed, "ipc", allow_more_metadata, NULL);
+    cr_assert_eq(
+        rpcrt_server_listen(desk.bed.server, "http://127.0.0.1:0", NULL),
+        RPCRT_OK);
+    desk.bed.address = rpcrt_server_address(desk.bed.server, 1);
+    (void)snprintf(header, sizeof header, "probe-x: %08175d", 0);
+    EXPECT_EXIT(&desk, 64 + RPCRT_RESOURCE_EXHAUSTED,
+                RPCCTL(&desk, "call", "-H", header, "Pour",
+                       "{\"steps\":[{\"lateHeader\":true,\"nReplies\":1}]}"));
+    EXPECT_IN(desk.result.err, "the server sent more metadata");
+    EXPECT_NOT_IN(desk.result.err, "--reply-size-max");
 }

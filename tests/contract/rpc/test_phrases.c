@@ -79,7 +79,8 @@ Test(phrases, name_the_end_whose_limit_a_message_exceeds)
             &(struct rpcrt_channel_options){.arena_size_max = 50'000});
     expect_phrase(bed.channel, 200'000, 0, RPCRT__SAYS_SERVER_TAKES);
     expect_phrase(strict, 0, 70'000, RPCRT__SAYS_CLIENT_TAKES);
-    expect_phrase(frugal, 0, 70'000, RPCRT__SAYS_SIZE_OPTION);
+    expect_phrase(strict, 0, 70'000, RPCRT__SAYS_MESSAGE_LIMIT);
+    expect_phrase(frugal, 0, 70'000, RPCRT__SAYS_ARENA_LIMIT);
 }
 
 Test(phrases, name_a_missing_method)
