@@ -64,7 +64,7 @@ struct rpcrt__client_transport {
     /* Do the link's I/O on the calling thread until something arrives, which
      * saves a thread switch. Callbacks run on this thread. Returns false if the
      * link's own threads have taken over. wake() or disconnect() interrupts it,
-     * from any thread. NULL if the transport doesn't support polling. */
+     * from any thread. */
     bool (*poll)(void *link);
     void (*wake)(void *link);
     void (*disconnect)(void *link);

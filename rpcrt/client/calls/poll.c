@@ -50,7 +50,7 @@ rpcrt__poll_claim(struct rpcrt__connection *connection)
     RPCRT__HOLDS(&connection->channel->lock);
     if (poller == NULL || !is_mine(poller) || poller->connection != NULL ||
         poller->call->connection != connection || connection->n_calls != 1 ||
-        connection->polled || connection->transport->poll == NULL) {
+        connection->polled) {
         return false;
     }
     connection->polled = true;
