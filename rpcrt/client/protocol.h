@@ -2,8 +2,8 @@
  * What a connection asks of its protocol. native/client/ implements it for REQ/REP,
  * and http/runtime/connection.c for HTTP. The files of client/ know neither.
  *
- * Every function is set. The caller holds the channel's lock, except for init(),
- * fini() and skip_poll().
+ * Every function is set. The caller holds the channel's lock, except for
+ * find_transport(), init(), fini() and skip_poll().
  */
 #ifndef RPCRT_CLIENT_PROTOCOL_H
 #define RPCRT_CLIENT_PROTOCOL_H
@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct rpcrt__client_transport;
 struct rpcrt__connection;
 struct rpcrt_call;
 
@@ -23,11 +24,19 @@ struct rpcrt__transit {
 };
 
 struct rpcrt__client_protocol {
-    size_t
-        connection_size; /* of its struct, which begins with the connection */
+    /* The size of its struct, which begins with the connection. */
+    size_t connection_size;
     /* A server says which process it is. Otherwise a retry that relies on its
      * idempotency key must stay on its connection, and carry RPCRT_REPLAY_ONLY. */
     bool names_instance;
+    /* Its I/O runs on a few threads that all channels share, so those must not wait
+     * for its calls. They have `rpcrt__is_shared_thread` set. */
+    bool needs_shared_threads;
+
+    /* Implement rpcrt__transport_find(). Sets `*ret_transport` only with OK. */
+    enum rpcrt_code (*find_transport)(
+        const char *address, struct rpcrt__error *ret_error,
+        const struct rpcrt__client_transport **ret_transport);
 
     /* Set `metadata_size_max` and create the link, without any I/O. `identity` is
      * from the transport's identity_new(), or NULL. */
@@ -63,5 +72,32 @@ struct rpcrt__client_protocol {
     struct rpcrt__transit (*transit)(
         const struct rpcrt__connection *connection);
 };
+
+/* -- the tables of rpcrt/protocols.c --------------------------------------- */
+
+/* The number of protocols. Each has one transport. */
+#define RPCRT__TRANSPORTS 2u
+
+/* The first one gets every address whose scheme isn't listed. */
+extern const struct rpcrt__client_protocol *const
+    rpcrt__client_protocols[RPCRT__TRANSPORTS];
+
+enum rpcrt__scheme_kind {
+    RPCRT__SCHEME_PLAIN,
+    RPCRT__SCHEME_TLS,
+    /* A host name may end in the same text, so it counts only at the start of an
+     * address. */
+    RPCRT__SCHEME_UNIX
+};
+
+struct rpcrt__client_scheme {
+    const char *prefix; /* NULL ends the list */
+    /* An index into rpcrt__client_protocols. With a pointer, a static server that
+     * calls rpcrt_address_uses_tls() would link the whole client. */
+    unsigned protocol;
+    enum rpcrt__scheme_kind kind;
+};
+
+extern const struct rpcrt__client_scheme rpcrt__client_schemes[];
 
 #endif

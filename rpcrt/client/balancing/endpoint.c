@@ -15,7 +15,6 @@
 #include "core/thread.h"
 #include "core/wait.h"
 #include "net/threads.h"
-#include "tls/peer.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -53,8 +52,8 @@ rpcrt__endpoint_new(struct rpcrt_channel *channel, const char *address,
     endpoint->channel = channel;
     endpoint->number = ++channel->last_endpoint;
     endpoint->rank = rpcrt__random();
-    if (rpcrt__address_names_http(address)) {
-        atomic_store(&channel->over_http, true);
+    if (rpcrt__address_needs_shared_threads(address)) {
+        atomic_store(&channel->needs_shared_threads, true);
     }
     endpoint->address = rpcrt__strdup(address);
     if (server_name != NULL) {

@@ -214,6 +214,8 @@ transit(const struct rpcrt__connection *)
 
 const struct rpcrt__client_protocol rpcrt__http_client_protocol = {
     .connection_size = sizeof(struct http_connection),
+    .needs_shared_threads = true,
+    .find_transport = rpcrt__http_find_transport,
     .init = init,
     .fini = ignore,
     .greet = greet,

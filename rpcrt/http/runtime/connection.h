@@ -12,12 +12,10 @@ extern const struct rpcrt__client_protocol rpcrt__http_client_protocol;
 /* The callbacks for a link, whose `arg` is its connection. */
 extern const struct rpcrt__direct_events rpcrt__http_client_events;
 
-/* Return the HTTP transport's table, or NULL until librpcrt-http is attached. */
-const struct rpcrt__client_transport *rpcrt__http_client_transport(void);
-
-/* Load and attach librpcrt-http with dlopen() if necessary, so that a program
- * needn't link it. `address` is for the error message. */
-enum rpcrt_code rpcrt__http_load(const char *address,
-                                 struct rpcrt__error *ret_error);
+/* The protocol's find_transport(). Loads and attaches librpcrt-http with dlopen() if
+ * necessary, so that a program needn't link it. `address` is for the error message. */
+enum rpcrt_code rpcrt__http_find_transport(
+    const char *address, struct rpcrt__error *ret_error,
+    const struct rpcrt__client_transport **ret_transport);
 
 #endif

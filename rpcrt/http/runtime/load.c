@@ -34,12 +34,6 @@ rpcrt_transport_add_client(const void *transport, unsigned version)
     return true;
 }
 
-const struct rpcrt__client_transport *
-rpcrt__http_client_transport(void)
-{
-    return atomic_load(&http_transport);
-}
-
 /* Explain why dlopen() has failed with errno `number`. In a shortage, dlerror()
  * may blame a missing file, since the search goes on in other folders. */
 static enum rpcrt_code
@@ -61,8 +55,8 @@ load_error(const char *address, int number, struct rpcrt__error *ret_error)
         address, reason != NULL ? reason : "it has another version");
 }
 
-enum rpcrt_code
-rpcrt__http_load(const char *address, struct rpcrt__error *ret_error)
+static enum rpcrt_code
+load(const char *address, struct rpcrt__error *ret_error)
 {
     void *library;
     rpcrt_http_attach_fn *attach;
@@ -90,4 +84,16 @@ rpcrt__http_load(const char *address, struct rpcrt__error *ret_error)
     return atomic_load(&http_transport) != NULL
                ? RPCRT_OK
                : load_error(address, 0, ret_error);
+}
+
+enum rpcrt_code
+rpcrt__http_find_transport(const char *address, struct rpcrt__error *ret_error,
+                           const struct rpcrt__client_transport **ret_transport)
+{
+    enum rpcrt_code code = load(address, ret_error);
+
+    if (code == RPCRT_OK) {
+        *ret_transport = atomic_load(&http_transport);
+    }
+    return code;
 }

@@ -226,6 +226,7 @@ transit(const struct rpcrt__connection *base)
 const struct rpcrt__client_protocol rpcrt__native_client_protocol = {
     .connection_size = sizeof(struct rpcrt__native_connection),
     .names_instance = true,
+    .find_transport = rpcrt__native_find_transport,
     .init = init,
     .fini = fini,
     .greet = greet,

@@ -71,6 +71,13 @@ rpcrt__window_missing(const struct rpcrt_call *call)
     return needed > window ? (uint32_t)(needed - window) : 0;
 }
 
+/* -- transport.c ----------------------------------------------------------- */
+
+/* The protocol's find_transport(), which needs no lock and always succeeds. */
+enum rpcrt_code rpcrt__native_find_transport(
+    const char *address, struct rpcrt__error *ret_error,
+    const struct rpcrt__client_transport **ret_transport);
+
 /* -- send.c ---------------------------------------------------------------- */
 
 /* Send pending frames for as long as a slot is free, unless a high round-trip

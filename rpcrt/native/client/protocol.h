@@ -1,13 +1,11 @@
 /*
- * The tables of the native protocol's client side, for protocols.c.
+ * The table of the native protocol's client side, for protocols.c.
  */
 #ifndef RPCRT_NATIVE_CLIENT_PROTOCOL_H
 #define RPCRT_NATIVE_CLIENT_PROTOCOL_H
 
-#include "client/link.h"
 #include "client/protocol.h"
 
 extern const struct rpcrt__client_protocol rpcrt__native_client_protocol;
-extern const struct rpcrt__client_transport rpcrt__native_client_transport;
 
 #endif

@@ -1,9 +1,7 @@
 /*
  * The native transport's table, for the parts of a channel that know no protocol.
  */
-#include "native/client/protocol.h"
-
-#include "native/nng/link.h"
+#include "native/client/connection.h"
 
 static enum rpcrt_code
 native_check(const char *address, bool tls, struct rpcrt__error *ret_error)
@@ -25,7 +23,7 @@ native_identity_new(const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
     return code;
 }
 
-const struct rpcrt__client_transport rpcrt__native_client_transport = {
+static const struct rpcrt__client_transport transport = {
     .check = native_check,
     .identity_new = native_identity_new,
     .identity_free = rpcrt__tls_identity_free,
@@ -38,3 +36,12 @@ const struct rpcrt__client_transport rpcrt__native_client_transport = {
     .moved = rpcrt__client_link_moved,
     .is_revoked = rpcrt__client_link_is_revoked,
     .free = rpcrt__client_link_free};
+
+enum rpcrt_code
+rpcrt__native_find_transport(
+    const char *, struct rpcrt__error *,
+    const struct rpcrt__client_transport **ret_transport)
+{
+    *ret_transport = &transport;
+    return RPCRT_OK;
+}

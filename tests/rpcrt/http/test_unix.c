@@ -123,10 +123,11 @@ Test(http_unix, sockets_can_be_listed, .timeout = 30)
 /* A callback on an HTTP thread may wait for a native channel, but not for an HTTP one. */
 Test(http_unix, a_host_called_unix_is_native)
 {
-    cr_expect_not(rpcrt__address_names_http("tcp://unix:7000"));
-    cr_expect_not(rpcrt__address_names_http("tcp://a:1,kv-unix:7000"));
-    cr_expect(rpcrt__address_names_http("unix:s"));
-    cr_expect(rpcrt__address_names_http("ipc://a, unix-abstract:s"));
+    cr_expect_not(rpcrt__address_needs_shared_threads("tcp://unix:7000"));
+    cr_expect_not(
+        rpcrt__address_needs_shared_threads("tcp://a:1,kv-unix:7000"));
+    cr_expect(rpcrt__address_needs_shared_threads("unix:s"));
+    cr_expect(rpcrt__address_needs_shared_threads("ipc://a, unix-abstract:s"));
 }
 
 Test(http_unix, socket_file_gets_its_mode_and_group, .timeout = 30)
