@@ -1,5 +1,5 @@
 /*
- * The table "Strict servers" of services/operating.md, row by row: what is more open than it
+ * "Strict servers" in services/operating.md, setting by setting: what is more open than it
  * need be. Daemons refuse it, and with --strict=false only warn, except for plain text.
  */
 #include "common/strict.h"
