@@ -3,6 +3,18 @@
  * See rpcrt/docs/addresses.md.
  *
  *   ./check_server ADDRESS
+ *
+ * Link with rpcrt-admin. When you adapt it:
+ *
+ *   - If the server may still be starting, first call
+ *     rpcrt_call_set_wait_for_ready(call, true). The check then waits for a
+ *     connection until the call's deadline.
+ *   - If the server requires tokens, the check needs one too, unless the server
+ *     has opened the health service to any client.
+ *   - If the channel has several addresses, the check reaches only one server.
+ *   - Over HTTP, a proxy's or web server's status 404 also becomes
+ *     UNIMPLEMENTED. If your server has a health service, treat that code as an
+ *     error.
  */
 #include <rpcrt/health.h>
 #include <rpcrt/rpcrt.h>

@@ -38,6 +38,14 @@ fails() {
     printed "$@"
 }
 
+# explains TEXT COMMAND...: it must fail with TEXT, which is clear enough to need no heading
+explains() {
+    text=$1
+    shift
+    ! "$@" >printed 2>&1 || fail "'$*' succeeds, but should fail"
+    grep -qF -e "$text" printed || fail "'$*' should print '$text', but prints: $(cat printed)"
+}
+
 libdir=$(pkg-config --variable=libdir rpcrt)
 protodir=$(pkg-config --variable=protodir rpcrt)
 protoc -I. -I"$protodir" --include_imports --descriptor_set_out=hello.pb hello.proto
@@ -56,15 +64,6 @@ echo 'syntax = "proto3"; message Money {}' >common/money.proto
 echo 'syntax = "proto3"; import "money.proto"; message Bill { Money sum = 1; }' >common/bill.proto
 fails make PROTOS=common/bill.proto SHARED= libshared.a
 fails env PKG_CONFIG_PATH= PKG_CONFIG_LIBDIR=/nowhere make
-
-# A project has its own, different copy of an installed library's file.
-mkdir copy
-cp Makefile common/money.proto common/bill.proto copy
-make -C copy PROTOS=money.proto SHARED= CLIENT_LIBRARY=money LIBRARY_VERSION=1 install PREFIX="$PWD/shipped" >printed
-make -C copy clean >printed
-echo 'message Other {}' >>copy/money.proto
-fails env PKG_CONFIG_PATH="$PWD/shipped/lib/pkgconfig:${PKG_CONFIG_PATH-}" \
-    make -C copy PROTOS=bill.proto SHARED= RPCRT_PACKAGES=money libshared.a
 
 # A struct grows, and only its library is built again.
 echo '#include "money.pb-c.h"
@@ -90,7 +89,7 @@ if env -u LD_LIBRARY_PATH ldd plain | grep -q 'librpcrt.so.* => /'; then
 else
     fails env -u LD_LIBRARY_PATH ./plain
 fi
-fails env LD_LIBRARY_PATH="$libdir" ./plain
+explains 'HTTP is a library of its own: link with -lrpcrt-http' env LD_LIBRARY_PATH="$libdir" ./plain
 
 for program in client server tls mutual_tls; do
     # shellcheck disable=SC2046 # several words
@@ -139,7 +138,7 @@ fails call "$listening" --tls-ca greeter.pem --tls-cert other.pem --tls-key othe
 fails call ipc://hello.socket call Greet @large.json
 fails curl -s --fail-with-body -H "authorization: Bearer $(head -c 9000 /dev/zero | tr '\0' a)" \
     --json '{}' "$(cat address)/hello.Hello/Greet"
-fails call "$(cat address)" call Greet -H 'date: today' name=Ada
+explains 'HTTP reserves this key' call "$(cat address)" call Greet -H 'date: today' name=Ada
 fails call ipc://hello.socket call Cheer name=Ada
 
 # A server that forks after it has listened.

@@ -3,7 +3,8 @@
 #   sh rpcrt/native/nng/source.sh FOLDER
 # It takes the first of these:
 #   1. the folder or tar archive that NNG_SOURCE names;
-#   2. the tested version from one of apt's mirrors; on Debian, that is Debian 12's source package;
+#   2. the tested version from one of apt's mirrors; on Debian, that is Debian 12's source package,
+#      which has a patch for closing endpoints; on Ubuntu, it is the plain archive;
 #   3. the tested version from its publisher;
 #   4. with a warning, the source package of the distribution's own release, or the earlier tree.
 # rpcrt/packaging/pins.txt has the sums of 2 and 3. Downloads go to FOLDER/download, need no root and

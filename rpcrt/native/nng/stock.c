@@ -3,6 +3,33 @@
  * transports can't adopt sockets, don't report failed connections, and can't
  * lend a connection to a polling caller. TLS is still ours, registered as an
  * nng TLS engine.
+ *
+ * Such a build has these limits:
+ *
+ *   - TLS handshakes have no queue and no time limit.
+ *   - A server doesn't notice every client that leaves. Once a connection has
+ *     ended in the middle of a message, it and later ones can keep their memory
+ *     and descriptors until the process ends.
+ *   - A callback that blocks, or frees a native channel or server, can hold up
+ *     the clean-up of all native connections. A free then takes a second, and
+ *     leaves the rest to a background thread. It still hangs if that thread
+ *     can't start, or if it must cancel a dial while all of nng's threads are
+ *     in callbacks that wait for it.
+ *   - nng 1.5 can stop accepting connections after a client has left during its
+ *     handshake.
+ *   - A native server can't listen on fd:// or adopt://, or on both 0.0.0.0 and
+ *     [::] with one port.
+ *   - A tls+tcp:// listener uses renewed certificates only after
+ *     rpcrt_server_reload_tls().
+ *   - A channel can't use prepare_socket, connect_socket or proxy at a native
+ *     address, and a child that is forked after a native call can't call.
+ *   - With nng 1.5, a channel's connection stalls for 30 s and fails its calls
+ *     when nng's request id wraps around. That happens once in about two
+ *     billion messages: every two days at 10,000 a second.
+ *   - A failed allocation inside nng can crash the program.
+ *   - rpcrt_server_listen_ipc() needs unshare() to protect a socket file from
+ *     its first moment. If a sandbox denies that, set a strict umask. A
+ *     folder's default ACL overrides both.
  */
 #define _GNU_SOURCE /* for unshare() */
 #include "native/nng/link_nng.h"

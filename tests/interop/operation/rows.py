@@ -224,7 +224,8 @@ def deadline(cell: Cell) -> None:
 
 def large_message(cell: Cell) -> None:
     """A request above the limit gets RESOURCE_EXHAUSTED, and the other calls go on."""
-    # In connect-node, rejected requests can add up to Node's default limit: see troubleshooting.md.
+    # Node counts the unsent rest of a rejected request against its limit of 10 MB for a connection.
+    # Beyond that, connect-node's later calls fail with NGHTTP2_ENHANCE_YOUR_CALM.
     steady(cell, [Lane(), Lane(job(data=bytes(5 << 20)), codes=(8,))], 5, SESSION_MB='1000')
 
 
