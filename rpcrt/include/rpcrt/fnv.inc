@@ -5,8 +5,8 @@
  * The results must never change: actors' shards and pets' ids are stored.
  * Collisions are easy to construct, so don't use it where they could do harm.
  */
-#ifndef RPCRT_FNV_INC
-#define RPCRT_FNV_INC
+#ifndef RPCRT__FNV_INC
+#define RPCRT__FNV_INC
 
 #include <rpcrt/api.h>
 #include <stddef.h>
