@@ -190,10 +190,11 @@ expect_information(void *, enum rpcrt_log_level level, const char *line)
     }
 }
 
-Test(crowd_tls, a_client_that_resets_its_handshake_causes_no_warning)
+static void
+leave_in_handshake(bool resets)
 {
     const struct rpcrt_server_options options = {.log = expect_information};
-    const struct linger reset = {.l_onoff = 1};
+    const struct linger reset = {.l_onoff = resets};
     static struct probe probe;
 
     for (unsigned i = 0; i < 2; i++) {
@@ -210,4 +211,14 @@ Test(crowd_tls, a_client_that_resets_its_handshake_causes_no_warning)
             bed_sleep_ms(ms);
         }
     }
+}
+
+Test(crowd_tls, a_client_that_resets_its_handshake_causes_no_warning)
+{
+    leave_in_handshake(true);
+}
+
+Test(crowd_tls, a_client_that_closes_in_its_handshake_causes_no_warning)
+{
+    leave_in_handshake(false);
 }
