@@ -53,7 +53,8 @@ struct rpcrt_logger {
 RPCRT_API enum rpcrt_log_level rpcrt_code_level(enum rpcrt_code code);
 
 /** Return a logging interceptor for a server or a channel. The logger must
- * outlive the server or channel. */
+ * outlive the server or channel. While a server drains, it logs UNAVAILABLE at
+ * level info. */
 RPCRT_API struct rpcrt_server_interceptor
 rpcrt_logger_server(struct rpcrt_logger *logger);
 RPCRT_API struct rpcrt_client_interceptor

@@ -62,16 +62,30 @@ rpcrt__record_of(struct rpcrt_ctx *ctx, bool has_result)
     return record;
 }
 
+/* Return true if it is time for the program to end the call for a shutdown. The health
+ * service doesn't wait for drain_delay_ms, and a handler that holds the event loop keeps
+ * the drain from beginning. Unlike rpcrt_ctx_draining(), this handles no signals. */
+static bool
+is_time_to_end(const struct rpcrt_ctx *ctx)
+{
+    const struct rpcrt_server *server = ctx->server;
+    uint64_t delay_end_ns = atomic_load(&server->delay_end_ns);
+    uint64_t now_ns = rpcrt__now_ns();
+
+    return (delay_end_ns != 0 &&
+            (ctx->served->is_health || now_ns >= delay_end_ns)) ||
+           (rpcrt__event_loop_is_current(server) &&
+            now_ns >= rpcrt__run_drain_ns(server));
+}
+
+/* A program ends its calls for a drain in its own words, from a handler, a callback or
+ * any thread. So each UNAVAILABLE during a drain counts as the shutdown's. */
 enum rpcrt__error_cause
 rpcrt__ctx_cause(const struct rpcrt_ctx *ctx)
 {
-    /* A handler that the drain has woken ends its call in its own words. The health
-     * service wakes its Watch calls itself, before `draining` is set. */
-    bool is_woken = ctx->handling.has_woken_for_drain ||
-                    (ctx->served->is_health &&
-                     atomic_load(&ctx->server->delay_end_ns) != 0);
-
-    return is_woken ? RPCRT__CAUSE_SHUTDOWN : ctx->result.cause;
+    return ctx->result.code == RPCRT_UNAVAILABLE && is_time_to_end(ctx)
+               ? RPCRT__CAUSE_SHUTDOWN
+               : ctx->result.cause;
 }
 
 /* Start the report of a call. `bits` is from ctx->observed. */
