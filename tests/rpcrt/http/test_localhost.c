@@ -5,8 +5,10 @@
 #include "support/network.h"
 #include "support/port.h"
 
+#include "http/runtime/server_link.h"
 #include "net/names.h"
 #include "net/sockets.h"
+#include "server/server.h"
 
 static const char *const schemes[] = {"tcp", "http"};
 static const char *const loopbacks[] = {"127.0.0.1", "[::1]"};
@@ -152,6 +154,47 @@ Test(localhost, warns_if_another_program_has_the_second_address, .timeout = 30)
         cr_expect_eq(atomic_load(&n_warnings), i + 1);
         expect_served(schemes[i], loopbacks[first], port);
         (void)close(fd);
+    }
+}
+
+static const struct rpcrt__server_transport *real_transport;
+static int rival_fd;
+
+/* Take the first port that the server wants for its second address. */
+static enum rpcrt_code
+listen_after_rival(void *link, const struct rpcrt__listen_options *options,
+                   struct rpcrt__error *ret_error,
+                   struct rpcrt__listening *ret_listening)
+{
+    if (options->host != NULL && rival_fd < 0) {
+        rival_fd = occupy(options->host, options->port);
+    }
+    return real_transport->listen(link, options, ret_error, ret_listening);
+}
+
+Test(localhost, tries_another_port_if_the_second_address_is_taken,
+     .timeout = 30)
+{
+    static struct rpcrt__http_transport copy;
+
+    need_both_versions();
+    for (size_t i = 0; i < 2; i++) {
+        SERVER_OF(server, serve(schemes[i], "127.0.0.1", 0));
+        struct rpcrt__port *port =
+            i == 0 ? &server->builtin : server->builtin.next;
+
+        real_transport = port->transport;
+        memcpy(&copy, real_transport, i == 0 ? sizeof copy.base : sizeof copy);
+        copy.base.listen = listen_after_rival;
+        rival_fd = -1;
+        port->transport = &copy.base;
+        cr_assert_eq(rpcrt_server_listen(
+                         server, address_of(schemes[i], "localhost", 0), NULL),
+                     RPCRT_OK);
+        port->transport = real_transport;
+        cr_assert_geq(rival_fd, 0);
+        cr_expect_eq(atomic_load(&n_warnings), 0, "%s", schemes[i]);
+        (void)close(rival_fd);
     }
 }
 

@@ -1,0 +1,71 @@
+/*
+ * The log level of a call that a draining server refuses.
+ */
+#include "rpcrt/server/incident/ward.h"
+
+#include <limits.h>
+#include <rpcrt/logging.h>
+#include <string.h>
+
+static _Atomic(struct rpcrt_ctx *) last_call;
+static atomic_uint n_refusals;
+
+static enum rpcrt_code
+note_call(void *, struct rpcrt_ctx *ctx)
+{
+    last_call = ctx;
+    return RPCRT_OK;
+}
+
+static void
+expect_information(void *, enum rpcrt_log_level level, const char *line)
+{
+    if (strstr(line, "UNAVAILABLE") != NULL) {
+        cr_expect_eq(level, RPCRT_LOG_INFO, "%s", line);
+        n_refusals++;
+    }
+}
+
+static void
+add_interceptors(struct rpcrt_server *server)
+{
+    static struct rpcrt_logger logger = {.fn = expect_information,
+                                         .level = RPCRT_LOG_INFO};
+    const struct rpcrt_server_interceptor chain[] = {
+        {.begin = note_call}, rpcrt_logger_server(&logger)};
+
+    for (unsigned i = 0; i < 2; i++) {
+        cr_assert_eq(rpcrt_server_add_interceptor(server, &chain[i]), RPCRT_OK);
+    }
+}
+
+static void *
+drain(void *)
+{
+    (void)rpcrt_server_drain(ward.server, 3 * BED_TIMEOUT_MS);
+    return NULL;
+}
+
+/* The relay holds back the GOAWAY, so the client still sends its call. */
+EACH_PROTOCOL(shutdown, logs_its_refusals_as_information)
+{
+    const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    struct rpcrt_call *call;
+    pthread_t drainer;
+
+    plan.before_listening = add_interceptors;
+    ward_open(&plan);
+    ward.relay.allowed[RELAY_DOWN] = 0;
+    (void)START(.method = HANG, .channel = ward.relayed);
+    AWAIT(ward.n_blocked == 1);
+    cr_assert_eq(pthread_create(&drainer, NULL, drain, NULL), 0);
+    AWAIT(rpcrt_ctx_draining(last_call));
+    call = ward.calls[ward.n_calls++] = bed_call(ward.relayed, BED_TIMEOUT_MS);
+    rpcrt_call_open(call, &ward_methods[TICK], &request.base);
+    AWAIT(n_refusals == 1);
+    cr_expect_eq(ward_stats().calls_refused, 1);
+    ward.relay.allowed[RELAY_DOWN] = LLONG_MAX;
+    ward_release();
+    (void)pthread_join(drainer, NULL);
+    ward_close();
+}
