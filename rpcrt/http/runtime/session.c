@@ -365,8 +365,6 @@ static const struct rpcrt__server_calls calls = {.find = find,
 /* The largest reply over HTTP. Replies are streamed to the client, so in
  * practice only the call's memory limits their size. */
 #define REPLY_SIZE_MAX (UINT32_MAX / 2)
-/* About the fewest bytes that a response takes besides its payload. */
-#define RESPONSE_OVERHEAD 52u
 
 static const struct rpcrt__http_transport *
 transport_of(const struct rpcrt__port *port)
@@ -418,29 +416,13 @@ send_output(struct rpcrt__session *base, struct rpcrt__deferred *deferred)
     }
 }
 
-static bool
-is_output_small(struct rpcrt__session *base)
-{
-    size_t size = 0;
-
-    RPCRT__EACH(struct rpcrt_ctx, ctx, outbox, &base->outbox)
-    {
-        size += rpcrt__ctx_output_size(ctx) + RESPONSE_OVERHEAD;
-        if (size > RPCRT__BUFFERED_MAX) {
-            return false;
-        }
-    }
-    return size > 0;
-}
-
-/* Pushing can run other calls' callbacks, so only a worker between its tasks may.
- * Large output stays with the connection's thread, so that this one can go on. */
+/* Pushing can run other calls' callbacks, so only a worker between its tasks may. */
 static void
 send_and_unlock(struct rpcrt__session *base, bool more, bool is_between_tasks,
                 struct rpcrt__deferred *deferred)
 {
     const struct rpcrt__http_transport *transport = transport_of(base->port);
-    void *claimed = is_between_tasks && is_output_small(base)
+    void *claimed = is_between_tasks && !rpcrt__list_empty(&base->outbox)
                         ? transport->claim(base->port->link, base->peer)
                         : NULL;
 
