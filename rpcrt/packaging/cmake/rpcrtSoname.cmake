@@ -1,95 +1,113 @@
-# Give a shipped library the soname and the files that library.mk gives it, so that an upgrade leaves old
-# programs their library. rpcrtFunctions.cmake includes this file, and so do the install scripts.
+# Put a checksum of a shipped library's schema into its soname, so that an upgrade leaves old programs their
+# file. rpcrtFunctions.cmake includes this file.
 #
-# The checksum comes from the generated headers, which don't exist while CMake chooses file names. So CMake
-# builds and installs a plain libNAME.so. link.sh sets its soname, and the installation then renames it.
+# CMake must know the file names while it configures, or its exports, bundles and components would be wrong.
+# So the checksum comes from the .proto files, and not from the generated headers, as it does with make.
 
 cmake_policy(VERSION 4.4)
 
-# Set `result` to the folder that a target shares with link.sh.
-function(_rpcrt_soname_state result target)
-  set(${result} "${CMAKE_BINARY_DIR}/CMakeFiles/rpcrt-soname/${target}" PARENT_SCOPE)
-endfunction()
-
-# Count the headers among `outputs` towards a target's soname. Only a shared library that `is_shipped` gets one.
-function(_rpcrt_add_to_soname target outputs is_shipped)
-  list(FILTER outputs INCLUDE REGEX "\\.h$")
-  set_property(TARGET "${target}" APPEND PROPERTY _rpcrt_headers ${outputs})
+# Count `protos`, their imports and the plugin's `options` towards the soname of a shared library. `stems` are
+# the files' import names, and `command` is protoc's.
+function(_rpcrt_add_to_soname target protos stems command options)
   get_property(type TARGET "${target}" PROPERTY TYPE)
-  get_property(is_known TARGET "${target}" PROPERTY _rpcrt_is_shipped)
-  if(NOT is_shipped OR is_known OR NOT type STREQUAL "SHARED_LIBRARY")
+  if(NOT type STREQUAL "SHARED_LIBRARY")
     return()
   endif()
-  set_property(TARGET "${target}" PROPERTY _rpcrt_is_shipped ON)
-  cmake_language(EVAL CODE
-    "cmake_language(DEFER DIRECTORY [[${CMAKE_SOURCE_DIR}]] CALL _rpcrt_set_soname ${target} [[${CMAKE_READELF}]])")
-  # The top folder's install script sees the files of all folders, unless each runs alone, as with INSTALL_PARALLEL.
-  cmake_language(EVAL CODE "cmake_language(DEFER CALL _rpcrt_rename_at_install ${target})")
+  _rpcrt_read_imports(lines "${target}" "${protos}" "${command}" "${options}")
+  string(REPLACE "," ";" words "${options}")
+  set(files "")
+  foreach(line IN LISTS lines)
+    string(SUBSTRING "${line}" 1 -1 path)
+    cmake_path(IS_PREFIX rpcrt_GOOGLEAPIS_DIR "${path}" is_ours)
+    if(line MATCHES "^=")
+      list(APPEND words "${path}")
+    # An upgrade of rpcrt or protoc must not change the soname, so their files don't count.
+    elseif(line MATCHES "^[-+].*\\.proto$" AND NOT is_ours AND
+        NOT path MATCHES "/(rpcrt/v1/options|protobuf-c/protobuf-c|google/protobuf/.*)\\.proto$")
+      list(APPEND files "${path}")
+    endif()
+  endforeach()
+  _rpcrt_built_files(built ${files})
+  list(REMOVE_ITEM files ${built})
+  get_property(is_known TARGET "${target}" PROPERTY _rpcrt_words SET)
+  if(NOT is_known)
+    cmake_language(EVAL CODE "cmake_language(DEFER DIRECTORY [[${CMAKE_SOURCE_DIR}]] CALL _rpcrt_set_soname ${target})")
+  endif()
+  set_property(TARGET "${target}" APPEND PROPERTY _rpcrt_words ${stems} ${words})
+  set_property(TARGET "${target}" APPEND PROPERTY _rpcrt_files ${files})
 endfunction()
 
-# Let link.sh link a library that has a version. Run once the whole project has been read.
-function(_rpcrt_set_soname target readelf)
-  _rpcrt_soname_state(state "${target}")
-  foreach(property VERSION SOVERSION NO_SONAME INSTALL_RPATH INSTALL_RPATH_USE_LINK_PATH _rpcrt_headers)
+# Append the checksum to a library's VERSION and SOVERSION. Run once the whole project has been read.
+function(_rpcrt_set_soname target)
+  foreach(property VERSION SOVERSION NO_SONAME _rpcrt_files _rpcrt_words)
     get_property(value TARGET "${target}" PROPERTY ${property})
     set(its_${property} "${value}")
   endforeach()
   if(its_NO_SONAME OR "${its_VERSION}${its_SOVERSION}" STREQUAL "")
-    file(REMOVE_RECURSE "${state}")
     return()
-  elseif(its_VERSION STREQUAL "")
-    set(its_VERSION "${its_SOVERSION}")
-  elseif(its_SOVERSION STREQUAL "")
-    set(its_SOVERSION "${its_VERSION}")
   endif()
-  list(JOIN its__rpcrt_headers "\n" headers)
-  file(WRITE "${state}/headers" "${headers}\n")
-  set_property(TARGET "${target}" PROPERTY NO_SONAME ON)
-  _rpcrt_rename_at_install("${target}")
-  # CMake doesn't check the rpath of an installed link, so a new rpath must cause a new library.
-  string(MD5 rpath "${its_INSTALL_RPATH} ${its_INSTALL_RPATH_USE_LINK_PATH}")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${its__rpcrt_files})
+  # The lists may be too long for arguments.
+  set(listing "${CMAKE_BINARY_DIR}/CMakeFiles/rpcrt-schema")
+  foreach(kind files words)
+    list(JOIN its__rpcrt_${kind} "\n" text)
+    file(WRITE "${listing}-${kind}" "${text}\n")
+  endforeach()
+  _rpcrt_ask_soname(checksum sources "${listing}-files" "${listing}-words")
+  # The file's name needs the checksum too, or a new build would replace what an old soname links to.
+  foreach(property VERSION SOVERSION)
+    if(NOT its_${property} STREQUAL "")
+      set(major "${its_${property}}")
+      set_property(TARGET "${target}" PROPERTY ${property} "${major}.${checksum}")
+    endif()
+  endforeach()
+  _rpcrt_version_symbols("${target}" "${checksum}" "${major}")
+endfunction()
+
+# Set `result` to what soname.sh prints for the other arguments.
+function(_rpcrt_ask_soname result)
   get_property(helpers GLOBAL PROPERTY _rpcrt_helpers)
-  get_property(languages GLOBAL PROPERTY ENABLED_LANGUAGES)
-  foreach(language IN LISTS languages)
-    get_property(own TARGET "${target}" PROPERTY ${language}_LINKER_LAUNCHER)
-    set_property(TARGET "${target}" PROPERTY ${language}_LINKER_LAUNCHER
-      sh "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/link.sh" "${helpers}/soname.sh" "${readelf}" "${state}"
-      "$<TARGET_FILE:${target}>" "${its_SOVERSION}" "${its_VERSION}" ${rpath} ${own})
-  endforeach()
+  execute_process(COMMAND sh "${helpers}/soname.sh" ${ARGN}
+    OUTPUT_VARIABLE output OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  set(${result} "${output}" PARENT_SCOPE)
 endfunction()
 
-# End the current folder's install script with _rpcrt_rename_installed().
-function(_rpcrt_rename_at_install target)
-  _rpcrt_soname_state(state "${target}")
-  install(CODE "include([[${CMAKE_CURRENT_FUNCTION_LIST_FILE}]])\n_rpcrt_rename_installed([[${state}]])" ALL_COMPONENTS)
+# Set `result` to the project's arguments for the linker of a target, in any configuration.
+function(_rpcrt_link_arguments result target)
+  get_property(folder TARGET "${target}" PROPERTY BINARY_DIR)
+  set(all "")
+  string(TOUPPER "${CMAKE_BUILD_TYPE};${CMAKE_CONFIGURATION_TYPES}" configurations)
+  list(TRANSFORM configurations PREPEND _)
+  foreach(ending "" ${configurations})
+    get_directory_property(shared DIRECTORY "${folder}" DEFINITION CMAKE_SHARED_LINKER_FLAGS${ending})
+    get_property(own TARGET "${target}" PROPERTY LINK_FLAGS${ending})
+    string(APPEND all " ${shared} ${own}")
+  endforeach()
+  _rpcrt_prerequisites(linked "${target}")
+  foreach(property LINK_OPTIONS LINK_LIBRARIES)
+    get_property(own TARGET "${target}" PROPERTY ${property})
+    string(APPEND all " ${own}")
+    foreach(each IN LISTS linked)
+      get_property(inherited TARGET "${each}" PROPERTY INTERFACE_${property})
+      string(APPEND all " ${inherited}")
+    endforeach()
+  endforeach()
+  set(${result} "${all}" PARENT_SCOPE)
 endfunction()
 
-# Move each libNAME.so that has just been installed to its name with the checksum, and link to it. Files with
-# another checksum stay, for the programs that use them.
-function(_rpcrt_rename_installed state)
-  foreach(path IN LISTS CMAKE_INSTALL_MANIFEST_FILES)
-    cmake_path(GET path FILENAME name)
-    if(NOT EXISTS "${state}/names/${name}")
-      continue()
-    endif()
-    file(STRINGS "${state}/names/${name}" names ENCODING UTF-8)
-    list(POP_FRONT names soname file)
-    cmake_path(GET path PARENT_PATH folder)
-    set(to "$ENV{DESTDIR}${folder}")
-    set(link "")
-    if(IS_SYMLINK "${to}/${name}")
-      file(READ_SYMLINK "${to}/${name}" link)
-    endif()
-    if(NOT link STREQUAL file)
-      message(STATUS "Installing: ${to}/${file}")
-      file(RENAME "${to}/${name}" "${to}/${file}")
-      file(CREATE_LINK "${file}" "${to}/${name}" SYMBOLIC)
-    endif()
-    if(NOT soname STREQUAL file)
-      file(CREATE_LINK "${file}" "${to}/${soname}" SYMBOLIC)
-    endif()
-    list(APPEND CMAKE_INSTALL_MANIFEST_FILES "${folder}/${file}" "${folder}/${soname}")
-  endforeach()
-  list(REMOVE_DUPLICATES CMAKE_INSTALL_MANIFEST_FILES)
-  return(PROPAGATE CMAKE_INSTALL_MANIFEST_FILES)
+# Link with soname.sh's version script. A project's own wins, because linkers can't combine every two.
+function(_rpcrt_version_symbols target checksum major)
+  _rpcrt_link_arguments(arguments "${target}")
+  if(arguments MATCHES "-version-script|-symver")
+    return()
+  endif()
+  # GNU ld escapes no spaces when it lists its inputs, so the path is relative to the folder that it runs in.
+  set(folder "${CMAKE_BINARY_DIR}")
+  if(CMAKE_GENERATOR MATCHES "Makefiles")
+    get_property(folder TARGET "${target}" PROPERTY BINARY_DIR)
+  endif()
+  set(script "CMakeFiles/rpcrt-versions-${target}")
+  _rpcrt_ask_soname(versions versions "${checksum}" "${major}")
+  file(CONFIGURE OUTPUT "${folder}/${script}" CONTENT "@versions@\n" @ONLY)
+  set_property(TARGET "${target}" APPEND PROPERTY LINK_OPTIONS "LINKER:--version-script=${script}")
 endfunction()

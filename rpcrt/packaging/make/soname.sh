@@ -1,9 +1,11 @@
 #!/bin/sh
-# Name a shipped library after its schema, for library.mk and for CMake's link.sh.
+# Name a shipped library after its schema, for library.mk and for rpcrtSoname.cmake.
 #   sh soname.sh checksum LIBRARY... <HEADERS
+#   sh soname.sh sources PROTOS WORDS
 #   sh soname.sh versions CHECKSUM MAJOR
 # `checksum` reads the paths of the generated headers, one on each line. Each LIBRARY is the file name
-# or soname of another shipped library that this one uses. `versions` prints a version script.
+# of another shipped library that this one uses. `sources` needs no generated code: the file PROTOS lists the
+# paths of .proto files, and WORDS has whatever else counts. `versions` prints a version script.
 set -eu
 
 # Run a command with the lines of the standard input as further arguments.
@@ -22,10 +24,19 @@ print_schema() {
     fi
 }
 
+print_checksum() {
+    printf '%08x\n' "$(cksum | cut -d' ' -f1)"
+}
+
 case $1 in
 checksum)
     shift
-    printf '%08x\n' "$({ print_schema && for library; do echo "${library%%.so.*}"; done; } | cksum | cut -d' ' -f1)"
+    { print_schema && for library; do echo "${library%%.so.*}"; done; } | print_checksum
+    ;;
+sources)
+    export LC_ALL=C
+    statements=$(grep . "$2" | awk -f "${0%/*}/imports.awk" -v search=1 -v statements=1)
+    printf '%s\n' "$statements" | sort -u - "$3" | print_checksum
     ;;
 versions)
     # Version the symbols that have no checksum, or code that was compiled for one soname would bind to those of
