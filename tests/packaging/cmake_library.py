@@ -101,6 +101,26 @@ def check_upgrades(top: Path, generator: str) -> None:
            f'shop_fields@@ABI_{soname[-8:]}.2\n' in run(top, 'nm -D to/lib/libshop.so; echo end'), True)
 
 
+def check_imported(top: Path) -> None:
+    """A library gets a new soname when a file changes that it imports from another shipped library."""
+    def ship(name: str, uses: str, schema: str) -> str:
+        write(top / name / f'{name}.proto', f'syntax = "proto3"; {schema}')
+        write(top / name / 'CMakeLists.txt', HEAD + f'find_package({uses} REQUIRED)\n' * bool(uses) +
+              f'add_library({name} SHARED)\ntarget_link_libraries({name} {uses})\n'
+              f'set_target_properties({name} PROPERTIES SOVERSION 0)\n'
+              f'rpcrt_generate(TARGET {name} PROTOS {name}.proto FOLLOW_IMPORTS INSTALL_HEADERS include/{name})\n'
+              f'install(TARGETS {name} EXPORT {name}Config DESTINATION lib)\n'
+              f'install(EXPORT {name}Config DESTINATION lib/cmake/{name})\n')
+        run(top / name, f'cmake -GNinja -B out --install-prefix {top} && ninja -j2 -C out install')
+        return libraries(top / 'lib')[f'lib{name}.so']
+
+    sonames = set()
+    for fields in '', 'int32 more = 1;':
+        ship('inner', '', f'message Inner {{ {fields} }}')
+        sonames.add(ship('outer', 'inner', 'import "inner.proto"; message Outer { Inner inner = 1; }'))
+    expect("the importer's sonames", len(sonames), 2)
+
+
 def check_properties(top: Path) -> None:
     """Only a shipped, shared library with a version gets a checksum. Its own version script wins."""
     shipped = 'a.proto INSTALL_HEADERS include'
@@ -137,5 +157,6 @@ def check_shipping(top: Path) -> None:
     os.environ['CMAKE_INSTALL_ALWAYS'] = '1'  # or CMake skips a file that has changed within a second
     for generator in 'Ninja', 'Unix Makefiles':
         check_upgrades(top / f'with {generator}', generator)
+    check_imported(top / 'imported')
     check_properties(top / 'properties')
     print('library: with CMake, old programs survive an upgrade, and bundles are complete')
