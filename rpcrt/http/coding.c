@@ -5,12 +5,10 @@
 
 #include <string.h>
 
-enum { ANY = HTTP_ZSTD + 1, N_NAMES };
+enum { N_CODINGS = HTTP_ZSTD + 1 };
 
-static const char *const names[N_NAMES] = {[HTTP_IDENTITY] = "identity",
-                                           [HTTP_GZIP] = "gzip",
-                                           [HTTP_ZSTD] = "zstd",
-                                           [ANY] = "*"};
+static const char *const names[N_CODINGS] = {
+    [HTTP_IDENTITY] = "identity", [HTTP_GZIP] = "gzip", [HTTP_ZSTD] = "zstd"};
 
 const char *
 http_coding_name(enum http_coding coding)
@@ -20,7 +18,7 @@ http_coding_name(enum http_coding coding)
 
 /* Store the weight of each name that one line of the header lists. */
 static void
-read_weights(const char *at, int weights[N_NAMES])
+read_weights(const char *at, int weights[N_CODINGS])
 {
     while (*at != '\0') {
         const char *name = at + strspn(at, ", \t");
@@ -29,7 +27,7 @@ read_weights(const char *at, int weights[N_NAMES])
 
         at = name + size;
         weight = http_weight_take(&at);
-        for (size_t i = 0; i < N_NAMES; i++) {
+        for (size_t i = 0; i < N_CODINGS; i++) {
             if (size == strlen(names[i]) &&
                 rpcrt__ascii_same_n(name, names[i], size)) {
                 weights[i] = weight;
@@ -42,9 +40,8 @@ enum http_coding
 http_coding_choose(const struct http_fields *request, const char *header)
 {
     size_t header_size = strlen(header);
-    int weights[N_NAMES] = {};
+    int weights[N_CODINGS] = {};
     enum http_coding best = HTTP_IDENTITY;
-    int best_rank = 0;
 
     for (size_t i = 0; i < request->n; i++) {
         if (request->list[i].name_size == header_size &&
@@ -52,13 +49,9 @@ http_coding_choose(const struct http_fields *request, const char *header)
             read_weights(http_field_value(request, i), weights);
         }
     }
-    for (enum http_coding each = HTTP_IDENTITY; each <= HTTP_ZSTD; each++) {
-        int rank =
-            weights[each] != 0 ? 2 * weights[each] + 1 : 2 * weights[ANY];
-
-        if (rank > 0 && rank >= best_rank) {
+    for (enum http_coding each = HTTP_GZIP; each <= HTTP_ZSTD; each++) {
+        if (weights[each] > 0 && weights[each] >= weights[best]) {
             best = each;
-            best_rank = rank;
         }
     }
     return best;

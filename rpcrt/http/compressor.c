@@ -1,9 +1,6 @@
 #include "http/compressor.h"
 
 #include "core/alloc.h"
-/* For ZSTD_createCCtx_advanced(), the only way to give libzstd the program's
- * allocator. Its shared library exports that function too. */
-#define ZSTD_STATIC_LINKING_ONLY
 #include <zstd.h>
 
 /* The fastest ordinary level, because replies are compressed on the loop's thread. */
@@ -22,11 +19,12 @@ struct http_compressor {
 
 /* -- zstd ------------------------------------------------------------------ */
 
+/* libzstd uses malloc(). Its API for another allocator is experimental, and isn't
+ * meant for programs that link the shared library. */
 static ZSTD_CCtx *
 zstd_new(void)
 {
-    ZSTD_CCtx *zstd = ZSTD_createCCtx_advanced(
-        (ZSTD_customMem){http_heap.alloc, http_heap.free, NULL});
+    ZSTD_CCtx *zstd = ZSTD_createCCtx();
 
     if (zstd != NULL) {
         /* These fail only for a value that is out of range. */

@@ -1,6 +1,5 @@
 /*
- * Routes and Connect compress with zstd if the client accepts it. Its state is about
- * as small as gzip's.
+ * Routes and Connect compress with zstd if the client names it.
  */
 #include "http/compressor.h"
 #include "rpcrt/http/ground.h"
@@ -47,11 +46,12 @@ Test(http_zstd, follows_the_weights)
         {"gzip;q=0, zstd;q=0.000", "identity"},
         {"identity, zstd;q=0.5", "identity"},
         {"identity, gzip", "gzip"},
-        {"*", "zstd"},
+        {"*", "identity"},
         {"*;q=0", "identity"},
         {"gzip, *", "gzip"},
-        {"gzip;q=0.5, *", "zstd"},
-        {"zstd;q=0, *", "gzip"},
+        {"gzip;q=0.5, *", "gzip"},
+        {"zstd;q=0, *", "identity"},
+        {"identity;q=0", "identity"},
         {"identity;q=1, *;q=0", "identity"}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -116,27 +116,17 @@ Test(http_zstd, makes_one_frame_of_each_message)
     http_compressor_free(compressor);
 }
 
-/* Return the memory that a compressor has after a large message. */
-static size_t
-state_size(enum http_coding coding)
+/* The window decides how much memory both ends need. */
+Test(http_zstd, has_a_window_of_32_kib)
 {
-    struct http_compressor *compressor = http_compressor_new(coding, NULL);
-    struct http_buffer out = {};
-    size_t size;
+    enum { WINDOW_DESCRIPTOR = 5 }; /* RFC 8878, 3.1.1.1.2 */
+    struct http_compressor *compressor = http_compressor_new(HTTP_ZSTD, NULL);
+    struct http_buffer frame = {};
 
-    cr_assert(add_pieces(compressor, SIZE, 65536, &out));
-    http_buffer_free(&out);
-    size = faulty_alloc_live_bytes();
+    cr_assert(add_pieces(compressor, SIZE, 65536, &frame));
+    cr_expect_eq(http_buffer_at(&frame)[WINDOW_DESCRIPTOR], (15 - 10) << 3);
+    http_buffer_free(&frame);
     http_compressor_free(compressor);
-    return size;
-}
-
-Test(http_zstd, takes_little_more_memory_than_gzip)
-{
-    faulty_alloc_install();
-    cr_expect_gt(state_size(HTTP_ZSTD), 32u << 10);
-    cr_expect_leq(state_size(HTTP_ZSTD), state_size(HTTP_GZIP) / 2 * 3);
-    faulty_alloc_remove();
 }
 
 Test(http_zstd, fails_cleanly_without_memory)
