@@ -4,11 +4,10 @@
  */
 #include "http/rest/rest.h"
 
+#include "http/format.h"
 #include "http/server/error_details.h"
 #include "http/text.h"
 #include "wire/call.h"
-#include <stdarg.h>
-#include <stdio.h>
 
 /* Field numbers of google.rpc.Status and google.protobuf.Any. */
 enum { STATUS_CODE = 1, STATUS_MESSAGE = 2, STATUS_DETAILS = 3 };
@@ -123,27 +122,19 @@ void
 rpcrt_http_error_printf(struct rpcrt_http_error_body *body, const char *format,
                         ...)
 {
-    va_list arguments;
-    char *text;
-    int size;
+    struct http_buffer *out = body->out;
+    size_t start = http_buffer_size(out);
+    va_list args;
 
-    va_start(arguments, format);
-    size = vsnprintf(NULL, 0, format, arguments);
-    va_end(arguments);
-    text = size < 0 ? NULL
-                    : (char *)http_buffer_reserve(body->out, (size_t)size + 1);
-    if (text == NULL) {
-        body->failed = true;
-        return;
-    }
-    va_start(arguments, format);
-    (void)vsnprintf(text, (size_t)size + 1, format, arguments);
-    va_end(arguments);
+    va_start(args, format);
+    body->failed = body->failed || !http_add_formatted(out, format, args);
+    va_end(args);
     /* JSON can have a line break only where a space means the same. */
-    while ((text = strpbrk(text, "\r\n")) != NULL) {
-        *text = ' ';
+    for (size_t i = out->from + start; i < out->to; i++) {
+        if (out->bytes[i] == '\r' || out->bytes[i] == '\n') {
+            out->bytes[i] = ' ';
+        }
     }
-    http_buffer_extend(body->out, (size_t)size);
 }
 
 enum rpcrt_code
@@ -153,12 +144,9 @@ rpcrt_http_set_error_format(struct rpcrt_server *server,
     struct http_settings *settings = http_settings_find(server);
 
     if (settings == NULL || settings->opened) {
-        return http_host == NULL
-                   ? RPCRT_FAILED_PRECONDITION
-                   : http_settings_fail(
-                         RPCRT_FAILED_PRECONDITION,
-                         "set the error format after rpcrt_http_enable(), and "
-                         "before listening");
+        return http_settings_fail(RPCRT_FAILED_PRECONDITION,
+                                  "set the error format after "
+                                  "rpcrt_http_enable(), and before you listen");
     }
     settings->error_fn = fn;
     settings->error_arg = arg;

@@ -105,12 +105,9 @@ declare_route(struct rpcrt_server *server, const struct rpcrt_method *method,
     const char *problem;
 
     if (settings == NULL || settings->opened) {
-        return http_host == NULL
-                   ? RPCRT_FAILED_PRECONDITION
-                   : http_settings_fail(
-                         RPCRT_FAILED_PRECONDITION,
-                         "declare routes after rpcrt_http_enable(), and "
-                         "before listening");
+        return http_settings_fail(RPCRT_FAILED_PRECONDITION,
+                                  "declare routes after rpcrt_http_enable(), "
+                                  "and before listening");
     }
     if (method == NULL) {
         return http_settings_fail(RPCRT_INVALID_ARGUMENT,

@@ -58,25 +58,6 @@ http_events_add_headers(struct http_exchange *exchange)
            set_default(&exchange->head, "cache-control", "no-store");
 }
 
-bool
-http_events_add_data(struct http_buffer *out, const uint8_t *bytes, size_t size)
-{
-    size_t start = 0;
-
-    for (size_t i = 0; i < size; i++) {
-        if (bytes[i] != '\n' && bytes[i] != '\r') {
-            continue;
-        }
-        if (!http_buffer_add(out, bytes + start, i - start) ||
-            !http_add_text(out, "\ndata: ")) {
-            return false;
-        }
-        i += bytes[i] == '\r' && i + 1 < size && bytes[i + 1] == '\n';
-        start = i + 1;
-    }
-    return start == size || http_buffer_add(out, bytes + start, size - start);
-}
-
 /* A reply is JSON on one line. */
 bool
 http_events_put(struct http_exchange *exchange, const struct rpcrt__data *data)
@@ -108,8 +89,6 @@ http_events_put_last(struct http_exchange *exchange,
                      const struct rpcrt__status *status, unsigned http_status)
 {
     struct http_buffer *out = &exchange->out;
-    struct http_buffer body = {.bytes = NULL};
-    bool added;
 
     if (!is_drained(exchange, status) &&
         !http_add_text(out, "id: " END_ID "\n")) {
@@ -119,12 +98,9 @@ http_events_put_last(struct http_exchange *exchange,
         /* OpenAI's SDK would take any other data for a reply. */
         return http_add_text(out, "event: end\ndata: [DONE]\n\n");
     }
-    added = exchange->parsed.hooks->add_error(&body, exchange, status,
-                                              http_status) &&
-            http_add_text(out, "event: error\ndata: ") &&
-            http_events_add_data(out, http_buffer_at(&body),
-                                 http_buffer_size(&body)) &&
-            http_add_text(out, "\n\n");
-    http_buffer_free(&body);
-    return added;
+    /* An error is one line too, even in the program's format. */
+    return http_add_text(out, "event: error\ndata: ") &&
+           exchange->parsed.hooks->add_error(out, exchange, status,
+                                             http_status) &&
+           http_add_text(out, "\n\n");
 }

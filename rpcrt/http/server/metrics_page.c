@@ -3,12 +3,8 @@
  */
 #include "http/server/http_port.h"
 
-#include "http/buffer.h"
-#include <locale.h>
+#include "http/format.h"
 #include <rpcrt/metrics.h>
-#include <rpcrt/transport.h>
-#include <stdarg.h>
-#include <stdio.h>
 
 struct rpcrt_http_metrics {
     struct http_buffer text;
@@ -23,43 +19,16 @@ rpcrt_http_metrics_write(void *page, const char *text, size_t size)
     to->failed = to->failed || !http_buffer_add(&to->text, text, size);
 }
 
-static bool RPCRT_PRINTF(2, 0)
-    add_formatted(struct http_buffer *text, const char *format, va_list args)
-{
-    va_list again;
-
-    va_copy(again, args);
-    const int size = vsnprintf(NULL, 0, format, again);
-    va_end(again);
-    uint8_t *at = size < 0 ? NULL : http_buffer_reserve(text, (size_t)size + 1);
-
-    if (at == NULL ||
-        vsnprintf((char *)at, (size_t)size + 1, format, args) != size) {
-        return false;
-    }
-    http_buffer_extend(text, (size_t)size);
-    return true;
-}
-
 void
 rpcrt_http_metrics_format(struct rpcrt_http_metrics *page, const char *format,
                           ...)
 {
-    /* One decimal comma would make Prometheus reject the whole page. */
-    locale_t plain = newlocale(LC_ALL_MASK, "C", (locale_t)0);
     va_list args;
 
-    if (plain == (locale_t)0) {
-        page->failed = true;
-        return;
-    }
-    locale_t before = uselocale(plain);
-
     va_start(args, format);
-    page->failed = page->failed || !add_formatted(&page->text, format, args);
+    page->failed =
+        page->failed || !http_add_formatted(&page->text, format, args);
     va_end(args);
-    (void)uselocale(before);
-    freelocale(plain);
 }
 
 static void
@@ -124,14 +93,9 @@ rpcrt_http_add_metrics(struct rpcrt_server *server,
     enum rpcrt_code code = RPCRT_OK;
 
     if (settings == NULL || settings->opened) {
-        /* `http_host` is unset before the first rpcrt_http_enable(). */
-        http_host = rpcrt_transport_host(RPCRT__HOST_VERSION);
-        return http_host == NULL
-                   ? RPCRT_FAILED_PRECONDITION
-                   : http_settings_fail(
-                         RPCRT_FAILED_PRECONDITION,
-                         "add /metrics after rpcrt_http_enable(), "
-                         "and before you listen");
+        return http_settings_fail(RPCRT_FAILED_PRECONDITION,
+                                  "add /metrics after rpcrt_http_enable(), "
+                                  "and before you listen");
     }
     options = options != NULL ? options : &defaults;
     if (options->metrics == NULL && settings->own_metrics == NULL) {

@@ -24,9 +24,8 @@ struct rpcrt__schema {
                                            slices */
     size_t n_files;
     bool proto_names; /* OpenAPI has the .proto's names, and only routes */
-    bool
-        own_errors; /* the server has its own format for the errors of routes */
-    bool indexed;   /* `items` and `comments` are sorted */
+    bool own_errors;  /* the errors of routes have the program's format */
+    bool indexed;     /* `items` and `comments` are sorted */
 };
 
 /* Initialise an empty schema. If `allocator` is NULL, malloc() is used. A

@@ -181,6 +181,16 @@ Test(error_format, leaves_connect_and_protobuf_alone)
                  RPCRT_FAILED_PRECONDITION);
 }
 
+Test(error_format, needs_http)
+{
+    struct rpcrt_server *server = bed_server(NULL);
+
+    cr_expect_eq(rpcrt_http_set_error_format(server, write_text, NULL),
+                 RPCRT_FAILED_PRECONDITION);
+    cr_expect_not_null(strstr(rpcrt_last_error(), "after rpcrt_http_enable()"));
+    rpcrt_server_free(server);
+}
+
 /* The details are a google.rpc.Status with one Any, of the type "a/b". */
 #define WITH_DETAILS "{\"code\":5,\"text\":\"x\",\"details\":\"GgUKA2EvYg==\"}"
 #define ALL "[true,  5, 404,\"x\",[{\"@type\":\"a/b\",\"value\":\"\"}]]"
