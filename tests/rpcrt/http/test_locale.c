@@ -58,11 +58,24 @@ add_metrics(struct rpcrt_server *server)
 }
 
 static void
-add_page(struct rpcrt_server *server)
+write_error(void *, const struct rpcrt_http_error *,
+            struct rpcrt_http_error_body *body)
+{
+    rpcrt_http_error_printf(body, "[%g]", 0.5);
+}
+
+static void
+add_callbacks(struct rpcrt_server *server)
 {
     const struct rpcrt_http_metrics_options page = {.append = append};
 
     cr_assert_eq(rpcrt_http_add_metrics(server, &page), RPCRT_OK);
+    cr_assert_eq(rpcrt_http_add_route(server,
+                                      &probe_rpc.methods[PROBE_METHOD_FAIL],
+                                      "POST /fail", "*", NULL),
+                 RPCRT_OK);
+    cr_assert_eq(rpcrt_http_set_error_format(server, write_error, NULL),
+                 RPCRT_OK);
 }
 
 static void
@@ -112,16 +125,19 @@ check_server(void)
 }
 
 static void
-check_page(void)
+check_callbacks(void)
 {
     struct answer answer;
 
-    GROUND(ground, &(struct ground_options){.before = add_page});
+    GROUND(ground, &(struct ground_options){.before = add_callbacks});
     VISITOR(visitor, &ground);
     visitor_say(&visitor, "GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n");
     visitor_expect(&visitor, 200, &answer);
     cr_expect_not_null(strstr(answer.body, "\nown 0.5\n"), "%s", answer.body);
     cr_expect_str_eq(own_number, "0,5", "the program keeps its locale");
+    visitor_say(&visitor, "GET /fail HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    visitor_expect(&visitor, 405, &answer);
+    cr_expect_str_eq(answer.body, "[0.5]");
 }
 
 static void
@@ -170,7 +186,7 @@ Test(http_locale, changes_nothing, .timeout = 120)
     cr_expect_not_null(strstr(printed, "grpc_code=\"Unavailable\""));
     cr_expect_not_null(strstr(printed, "le=\"0.0"));
     rpcrt_metrics_free(metrics);
-    check_page();
+    check_callbacks();
     check_config();
     check_numbers();
     (void)setlocale(LC_ALL, "C");
