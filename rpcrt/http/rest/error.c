@@ -119,7 +119,7 @@ struct rpcrt_http_error_body {
 };
 
 void
-rpcrt_http_error_printf(struct rpcrt_http_error_body *body, const char *format,
+rpcrt_http_error_format(struct rpcrt_http_error_body *body, const char *format,
                         ...)
 {
     struct http_buffer *out = body->out;
@@ -138,7 +138,7 @@ rpcrt_http_error_printf(struct rpcrt_http_error_body *body, const char *format,
 }
 
 enum rpcrt_code
-rpcrt_http_set_error_format(struct rpcrt_server *server,
+rpcrt_http_set_error_writer(struct rpcrt_server *server,
                             rpcrt_http_error_fn *fn, void *arg)
 {
     struct http_settings *settings = http_settings_find(server);

@@ -1,5 +1,5 @@
 /*
- * rpcrt_http_set_error_format() gives the errors of routes another body, and changes
+ * rpcrt_http_set_error_writer() gives the errors of routes another body, and changes
  * nothing else.
  */
 #include "rpcrt/http/ground.h"
@@ -20,7 +20,7 @@ static void
 write_text(void *, const struct rpcrt_http_error *error,
            struct rpcrt_http_error_body *body)
 {
-    rpcrt_http_error_printf(body, "{\"error\": %s}", error->message_json);
+    rpcrt_http_error_format(body, "{\"error\": %s}", error->message_json);
 }
 
 /* Write every member, in several lines. Leave ABORTED alone. */
@@ -29,9 +29,9 @@ write_all(void *arg, const struct rpcrt_http_error *error,
           struct rpcrt_http_error_body *body)
 {
     if (error->code != RPCRT_ABORTED) {
-        rpcrt_http_error_printf(body, "[%s,\r\n%d,\n%u,", (const char *)arg,
+        rpcrt_http_error_format(body, "[%s,\r\n%d,\n%u,", (const char *)arg,
                                 error->code, error->http_status);
-        rpcrt_http_error_printf(body, "%s,%s]", error->message_json,
+        rpcrt_http_error_format(body, "%s,%s]", error->message_json,
                                 error->details_json);
     }
 }
@@ -65,7 +65,7 @@ use_text(struct rpcrt_server *server)
                                  NULL) == RPCRT_OK &&
             rpcrt_server_add_interceptor(server, &guard) == RPCRT_OK &&
             rpcrt_server_add_logger(server, count_call, NULL) == RPCRT_OK &&
-            rpcrt_http_set_error_format(server, write_text, NULL) == RPCRT_OK,
+            rpcrt_http_set_error_writer(server, write_text, NULL) == RPCRT_OK,
         "%s", rpcrt_last_error());
 }
 
@@ -75,7 +75,7 @@ use_all(struct rpcrt_server *server)
     static char arg[] = "true";
 
     use_text(server);
-    cr_assert_eq(rpcrt_http_set_error_format(server, write_all, arg), RPCRT_OK);
+    cr_assert_eq(rpcrt_http_set_error_writer(server, write_all, arg), RPCRT_OK);
 }
 
 static void
@@ -177,7 +177,7 @@ Test(error_format, leaves_connect_and_protobuf_alone)
                  "{\"code\":\"unimplemented\"");
     expect_error(&ground, "POST /v2/fail", "accept: application/x-protobuf\r\n",
                  "{\"code\":5}", 404, "\x08\x05");
-    cr_expect_eq(rpcrt_http_set_error_format(ground.server, NULL, NULL),
+    cr_expect_eq(rpcrt_http_set_error_writer(ground.server, NULL, NULL),
                  RPCRT_FAILED_PRECONDITION);
 }
 
@@ -185,7 +185,7 @@ Test(error_format, needs_http)
 {
     struct rpcrt_server *server = bed_server(NULL);
 
-    cr_expect_eq(rpcrt_http_set_error_format(server, write_text, NULL),
+    cr_expect_eq(rpcrt_http_set_error_writer(server, write_text, NULL),
                  RPCRT_FAILED_PRECONDITION);
     cr_expect_not_null(strstr(rpcrt_last_error(), "after rpcrt_http_enable()"));
     rpcrt_server_free(server);

@@ -19,8 +19,8 @@ static void
 write_lines(void *, const struct rpcrt_http_error *error,
             struct rpcrt_http_error_body *body)
 {
-    rpcrt_http_error_printf(body, "{\r\n\"error\": %s", error->message_json);
-    rpcrt_http_error_printf(body, "\n}");
+    rpcrt_http_error_format(body, "{\r\n\"error\": %s", error->message_json);
+    rpcrt_http_error_format(body, "\n}");
 }
 
 static enum rpcrt_code
@@ -37,7 +37,7 @@ add_route(struct rpcrt_server *server)
                                       &probe_rpc.methods[PROBE_METHOD_POUR],
                                       "POST /pour", "*", NULL),
                  RPCRT_OK);
-    cr_assert_eq(rpcrt_http_set_error_format(server, write_lines, NULL),
+    cr_assert_eq(rpcrt_http_set_error_writer(server, write_lines, NULL),
                  RPCRT_OK);
 }
 

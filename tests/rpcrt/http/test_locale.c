@@ -61,7 +61,7 @@ static void
 write_error(void *, const struct rpcrt_http_error *,
             struct rpcrt_http_error_body *body)
 {
-    rpcrt_http_error_printf(body, "[%g]", 0.5);
+    rpcrt_http_error_format(body, "[%g]", 0.5);
 }
 
 static void
@@ -74,7 +74,7 @@ add_callbacks(struct rpcrt_server *server)
                                       &probe_rpc.methods[PROBE_METHOD_FAIL],
                                       "POST /fail", "*", NULL),
                  RPCRT_OK);
-    cr_assert_eq(rpcrt_http_set_error_format(server, write_error, NULL),
+    cr_assert_eq(rpcrt_http_set_error_writer(server, write_error, NULL),
                  RPCRT_OK);
 }
 

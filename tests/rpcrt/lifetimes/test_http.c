@@ -84,9 +84,9 @@ static void
 write_error(void *, const struct rpcrt_http_error *error,
             struct rpcrt_http_error_body *body)
 {
-    rpcrt_http_error_printf(body, "[%s,", brief(error->details_json));
+    rpcrt_http_error_format(body, "[%s,", brief(error->details_json));
     spoil();
-    rpcrt_http_error_printf(body, "%s]", error->message_json);
+    rpcrt_http_error_format(body, "%s]", error->message_json);
 }
 
 static void
@@ -108,7 +108,7 @@ add_pages(struct rpcrt_server *server)
     COPIES(rpcrt_http_add_metrics(server, BRIEF(&metrics)));
     COPIES(rpcrt_http_add_route(server, GET, brief("GET /items/{text}"), NULL,
                                 brief("text")));
-    COPIES(rpcrt_http_set_error_format(server, write_error, NULL));
+    COPIES(rpcrt_http_set_error_writer(server, write_error, NULL));
 }
 
 Test(http, copies_pages_and_routes)
