@@ -76,3 +76,19 @@ Test(shared_paths, leave_the_route_if_the_methods_are_hidden, .timeout = 60)
     cr_expect(gets_route(&ground, "/rpc", ""));
     cr_expect(gets_route(&ground, "/openapi.json", ""));
 }
+
+static void
+make_public_page_local(struct rpcrt_server *server)
+{
+    add_paths(server);
+    cr_assert_eq(rpcrt_http_add_page(server, "/public", RPCRT_HTTP_LOCAL,
+                                     serve_page, nullptr),
+                 RPCRT_OK);
+}
+
+Test(shared_paths, forget_a_replaced_page_and_its_audience, .timeout = 60)
+{
+    GROUND(ground, &(struct ground_options){.before = make_public_page_local});
+    cr_expect(gets_route(&ground, "/public", PROXIED));
+    cr_expect_not(gets_route(&ground, "/public", ""));
+}
