@@ -71,7 +71,7 @@ staff_lines_read(struct rpcrt__lines *lines, struct shop_staff *staff)
         user->number = lines->number;
         why = staff_parse(user);
         if (why == NULL && shop_staff_find(staff, user->name) != NULL) {
-            why = "an earlier line has the same name; keep only one";
+            why = "an earlier line has the same name; keep only the newest";
         }
         user++;
         staff->n_users++;

@@ -199,3 +199,16 @@ Test(staff, in_a_bad_file_fail_the_check_before_a_reload)
         1);
     cr_expect_not_null(strstr(result.err, "staff:1"), "%s", result.err);
 }
+
+/* 0.4 obeyed the newest of two lines, so the older one has a replaced password. */
+Test(staff, with_two_lines_are_told_which_to_keep)
+{
+    (void)fixture_file(folder, "staff",
+                       "sam first-password\nsam second-password\n");
+    cr_expect_eq(
+        RUN("PETSTORED", NULL, SHOP_FLAGS, "--staff", "staff", "--check-files"),
+        1);
+    cr_expect_not_null(strstr(result.err, "staff:2: an earlier line"), "%s",
+                       result.err);
+    cr_expect_not_null(strstr(result.err, "keep only the newest"));
+}
