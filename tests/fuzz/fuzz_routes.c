@@ -208,7 +208,8 @@ check_accept(const uint8_t *data, size_t size)
     struct http_fields request = {.n = 0};
 
     if (http_fields_add(&request, "accept", 6, data, size)) {
-        (void)http_accept_prefers(&request, "application/x-protobuf", false);
+        (void)http_accept_prefers(&request, "text/event-stream",
+                                  "application/json", false);
     }
     http_fields_free(&request);
 }
