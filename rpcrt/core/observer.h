@@ -53,8 +53,9 @@ struct rpcrt__observer {
     void (*trace)(void *arg, const struct rpcrt__outcome *outcome);
 };
 
-/* Return the cause of a call's error, once its result is ready. */
-enum rpcrt__error_cause rpcrt__ctx_cause(const struct rpcrt_ctx *ctx);
+/* Return true if a shutdown has caused a call's result or its end. It is for a logger
+ * that a program wraps, and that so gets no outcome. The handler may still be running. */
+bool rpcrt__ctx_met_shutdown(const struct rpcrt_ctx *ctx);
 
 /* Return true if a graceful shutdown has ended a call, which is no failure. */
 static inline bool

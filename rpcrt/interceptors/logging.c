@@ -43,8 +43,10 @@ served_level(const struct rpcrt__outcome *outcome)
 static struct rpcrt__outcome
 outcome_of(struct rpcrt_ctx *ctx, const struct rpcrt_call_record *record)
 {
+    bool is_shutdown = ctx != NULL && rpcrt__ctx_met_shutdown(ctx);
+
     return (struct rpcrt__outcome){.record = *record,
-                                   .cause = ctx != NULL ? rpcrt__ctx_cause(ctx)
+                                   .cause = is_shutdown ? RPCRT__CAUSE_SHUTDOWN
                                                         : RPCRT__CAUSE_OTHER,
                                    .ctx = ctx};
 }

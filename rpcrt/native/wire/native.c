@@ -159,7 +159,9 @@ static const struct shape shapes[] = {
         {"METHOD", {true, false}, {0, 0}, false, 1, RPCRT_METHOD_PATH_MAX},
     [RPCRT__FRAME_CALL] = {"CALL",
                            {true, false},
-                           {RPCRT__END | RPCRT__STAMPED | RPCRT__RETRY, 0},
+                           {(unsigned)RPCRT__END | RPCRT__STAMPED |
+                                RPCRT__RETRY,
+                            0},
                            true,
                            RPCRT__CALL_SIZE,
                            RPCRT__CALL_SIZE + RPCRT__STAMP_SIZE +

@@ -235,6 +235,7 @@ rpcrt__chain_end(struct rpcrt_ctx *ctx)
     if (server->chain.shows_call_ids && !server->options.lazy_call_ids) {
         record.call_id = rpcrt_ctx_call_id(ctx);
     }
+    rpcrt__report_note_result(ctx);
     report.n_observing = 0;
     if (server->chain.has_observers) {
         rpcrt__report_returned(ctx, &record, &report);

@@ -109,6 +109,9 @@ struct rpcrt__report {
 struct rpcrt_call_record rpcrt__record_of(struct rpcrt_ctx *ctx,
                                           bool has_result);
 
+/* Keep what rpcrt__ctx_met_shutdown() needs of the handler's result. */
+void rpcrt__report_note_result(struct rpcrt_ctx *ctx);
+
 /* Note that the handler's result is ready. If that decides the outcome, fill in
  * `ret_report`; otherwise leave it alone. [no lock] */
 void rpcrt__report_returned(struct rpcrt_ctx *ctx,

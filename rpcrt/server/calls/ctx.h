@@ -205,6 +205,7 @@ struct rpcrt_ctx {
     atomic_bool is_lossy;       /* a REST route's request may have lost data */
     atomic_bool ends_at_drain;  /* set by rpcrt_ctx_end_at_drain() */
     atomic_bool ended_by_drain; /* so a drain has cancelled it, unreleased */
+    atomic_bool met_shutdown;   /* see rpcrt__ctx_met_shutdown() */
 
     /* -- who still uses the call: see rpcrt__ctx_settle(). [session's lock] -- */
     bool handled; /* the handler is done with it, or hasn't been scheduled */

@@ -158,6 +158,7 @@ reset(struct rpcrt_ctx *ctx)
     atomic_init(&ctx->is_lossy, false);
     atomic_init(&ctx->ends_at_drain, false);
     atomic_init(&ctx->ended_by_drain, false);
+    atomic_init(&ctx->met_shutdown, false);
     ctx->handled = true; /* cleared when the handler is scheduled */
     ctx->released = false;
     ctx->on_cancel.fn = NULL;

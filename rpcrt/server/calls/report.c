@@ -80,12 +80,32 @@ is_time_to_end(const struct rpcrt_ctx *ctx)
 
 /* A program ends its calls for a drain in its own words, from a handler, a callback or
  * any thread. So each UNAVAILABLE during a drain counts as the shutdown's. */
-enum rpcrt__error_cause
-rpcrt__ctx_cause(const struct rpcrt_ctx *ctx)
+static enum rpcrt__error_cause
+cause_of_result(const struct rpcrt_ctx *ctx)
 {
     return ctx->result.code == RPCRT_UNAVAILABLE && is_time_to_end(ctx)
                ? RPCRT__CAUSE_SHUTDOWN
                : ctx->result.cause;
+}
+
+static void
+note_cause(struct rpcrt_ctx *ctx, enum rpcrt__error_cause cause)
+{
+    if (cause == RPCRT__CAUSE_SHUTDOWN) {
+        atomic_store(&ctx->met_shutdown, true);
+    }
+}
+
+void
+rpcrt__report_note_result(struct rpcrt_ctx *ctx)
+{
+    note_cause(ctx, cause_of_result(ctx));
+}
+
+bool
+rpcrt__ctx_met_shutdown(const struct rpcrt_ctx *ctx)
+{
+    return atomic_load(&ctx->met_shutdown);
 }
 
 /* Start the report of a call. `bits` is from ctx->observed. */
@@ -226,7 +246,7 @@ log_late_error(struct rpcrt_ctx *ctx, const struct rpcrt_call_record *record)
     if (record->code == RPCRT_OK || record->code == RPCRT_CANCELLED ||
         record->code == RPCRT_DEADLINE_EXCEEDED || ctx->handling.refused ||
         ctx->failure.origin != RPCRT_ORIGIN_HANDLER ||
-        rpcrt__ended_by_shutdown(record->code, rpcrt__ctx_cause(ctx)) ||
+        rpcrt__ended_by_shutdown(record->code, cause_of_result(ctx)) ||
         !ctx->server->chain.has_loggers ||
         !take_quota(ctx->server, RPCRT_OK, &n)) {
         return;
@@ -273,7 +293,7 @@ rpcrt__report_returned(struct rpcrt_ctx *ctx,
         return;
     }
     report_init(ret_report, ctx, record, bits);
-    ret_report->outcome.cause = rpcrt__ctx_cause(ctx);
+    ret_report->outcome.cause = cause_of_result(ctx);
     if (ctx->handling.is_rejected) {
         ret_report->n_observing = ctx->handling.n_intercepted;
     }
@@ -365,7 +385,8 @@ rpcrt__report_released(struct rpcrt_ctx *ctx, const struct rpcrt__cut *cut)
         record.message = cut->text;
     }
     report_init(&report, ctx, &record, bits);
-    report.outcome.cause = cut != NULL ? cut->cause : rpcrt__ctx_cause(ctx);
+    report.outcome.cause = cut != NULL ? cut->cause : cause_of_result(ctx);
+    note_cause(ctx, report.outcome.cause);
     report.outcome.outlives_client = (bits & RPCRT__OBSERVED_RETURN) == 0;
     late = count_now(&report, true);
     if (late != NULL) {

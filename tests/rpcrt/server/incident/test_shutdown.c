@@ -1,5 +1,5 @@
 /*
- * The log level of a call that a draining server refuses.
+ * The log level of a call that a draining server refuses or ends.
  */
 #include "rpcrt/server/incident/ward.h"
 
@@ -67,5 +67,45 @@ EACH_PROTOCOL(shutdown, logs_its_refusals_as_information)
     ward.relay.allowed[RELAY_DOWN] = LLONG_MAX;
     ward_release();
     (void)pthread_join(drainer, NULL);
+    ward_close();
+}
+
+static enum rpcrt_code
+leave_at_drain(void *, struct rpcrt_ctx *ctx)
+{
+    last_call = ctx;
+    AWAIT(rpcrt_ctx_draining(ctx));
+    return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "closing time");
+}
+
+static void
+call_logger(void *, struct rpcrt_ctx *ctx,
+            const struct rpcrt_call_record *record)
+{
+    struct rpcrt_logger logger = {.fn = expect_information,
+                                  .level = RPCRT_LOG_INFO};
+
+    rpcrt_logger_server(&logger).end(&logger, ctx, record);
+}
+
+static void
+add_wrapped_logger(struct rpcrt_server *server)
+{
+    const struct rpcrt_server_interceptor chain[] = {{.end = call_logger},
+                                                     {.begin = leave_at_drain}};
+
+    for (unsigned i = 0; i < 2; i++) {
+        cr_assert_eq(rpcrt_server_add_interceptor(server, &chain[i]), RPCRT_OK);
+    }
+}
+
+EACH_PROTOCOL(shutdown, is_information_for_a_wrapped_logger_too)
+{
+    plan.before_listening = add_wrapped_logger;
+    ward_open(&plan);
+    (void)START(.method = HANG);
+    AWAIT(last_call != NULL);
+    (void)drain(NULL);
+    cr_expect_eq(n_refusals, 1);
     ward_close();
 }
