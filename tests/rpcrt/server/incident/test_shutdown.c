@@ -70,9 +70,14 @@ EACH_PROTOCOL(shutdown, logs_its_refusals_as_information)
     ward_close();
 }
 
+static atomic_bool is_open; /* ward_open() makes calls of its own */
+
 static enum rpcrt_code
 leave_at_drain(void *, struct rpcrt_ctx *ctx)
 {
+    if (!is_open) {
+        return RPCRT_OK;
+    }
     last_call = ctx;
     AWAIT(rpcrt_ctx_draining(ctx));
     return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "closing time");
@@ -103,6 +108,7 @@ EACH_PROTOCOL(shutdown, is_information_for_a_wrapped_logger_too)
 {
     plan.before_listening = add_wrapped_logger;
     ward_open(&plan);
+    is_open = true;
     (void)START(.method = HANG);
     AWAIT(last_call != NULL);
     (void)drain(NULL);
