@@ -38,7 +38,7 @@ struct rpcrt__channel_end {
     atomic_bool is_supplied_unix;
 };
 
-/* What a channel needs of every transport. Only the protocol (protocol.h) creates a
+/* The functions that every transport has. Only the protocol (protocol.h) creates a
  * link, and sends on it. The functions correspond to the rpcrt__tls_identity and
  * rpcrt__client_link functions. An `identity` is a result of identity_new(). */
 struct rpcrt__client_transport {

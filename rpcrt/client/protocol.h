@@ -17,7 +17,7 @@ struct rpcrt__client_transport;
 struct rpcrt__connection;
 struct rpcrt_call;
 
-/* What a connection is waiting for from the network. */
+/* A connection's data that is still on the network. */
 struct rpcrt__transit {
     uint64_t n_bytes; /* sent and unanswered; a ping queues behind them */
     uint64_t gap_ns;  /* since when a reply has been missing; 0 if none is */

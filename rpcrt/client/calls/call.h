@@ -84,7 +84,7 @@ enum rpcrt__wait : uint8_t {
     RPCRT__WAIT_NO
 };
 
-/* What the program has set. The members that every use reads come first. */
+/* The program's settings for a call. The members that every use reads come first. */
 struct rpcrt__call_settings {
     struct rpcrt__metadata metadata; /* request metadata, on the heap */
     uint32_t timeout_ms;

@@ -41,7 +41,7 @@ struct rpcrt__call_output {
     struct rpcrt__piece *piece;
 };
 
-/* What the transport calls. `arg` is the one that open() was given. */
+/* The server's functions, which the transport calls. `arg` is the one that open() was given. */
 struct rpcrt__server_calls {
     /* Look up a method by its path, while the server is listening. Returns NULL
      * if there is no such method. */
@@ -116,7 +116,7 @@ enum rpcrt__wake_flag {
     RPCRT__WAKE_INPUT = 1u << 5   /* call next_granted() */
 };
 
-/* What the sessions call. */
+/* The transport's functions, which the sessions call. */
 struct rpcrt__http_transport {
     struct rpcrt__server_transport base;
     enum rpcrt_code (*open)(void *context,

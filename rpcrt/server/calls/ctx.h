@@ -93,7 +93,7 @@ enum rpcrt__step {
 /* The next four structs are cleared as a whole when a call opens, so zero must be
  * each member's initial value. */
 
-/* What the client has sent. The session writes it before the handler starts. */
+/* The client's request. The session writes it before the handler starts. */
 struct rpcrt__ctx_input {
     uint8_t *bytes; /* the serialized request, in the arena */
     uint32_t size;
@@ -112,7 +112,7 @@ struct rpcrt__ctx_input {
     const ProtobufCFieldDescriptor *reply_field;
 };
 
-/* What the queue, the interceptors and the handler have made of the call. */
+/* The call's progress through the queue, the interceptors and the handler. */
 struct rpcrt__ctx_handling {
     ProtobufCMessage *reply;
     struct rpcrt__slot *slots; /* allocations of rpcrt_ctx_slot() */
@@ -134,7 +134,7 @@ struct rpcrt__ctx_handling {
     bool has_woken_for_drain; /* a wait has returned since a drain began */
 };
 
-/* What goes with the error in ctx->result. Each new error clears this too. */
+/* The origin, details and log text of ctx->result. Each new error clears them. */
 struct rpcrt__ctx_failure {
     const char *log_text; /* logged instead of the error's text, or NULL */
     const uint8_t *details;
