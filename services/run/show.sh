@@ -153,7 +153,8 @@ daemon_stop() {
             ;;
         esac
         # "wait" doesn't cover a daemon that another shell has restarted.
-        while [ -e "/proc/$pid/exe" ]; do
+        # Its ports and locks are free only after its last thread has ended.
+        while grep -qs ') [^Z] ' "/proc/$pid"/task/*/stat; do
             sleep 0.05
         done
     fi

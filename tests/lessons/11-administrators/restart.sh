@@ -4,7 +4,7 @@
 echo 'the bank will be restarted'
 sleep 2
 kill -9 "$1"
-while grep -qs ') [^Z] ' "/proc/$1/stat"; do # it may have its socket still
+while grep -qs ') [^Z] ' "/proc/$1"/task/*/stat; do # it has its socket until its last thread ends
     sleep 0.01
 done
 exec bank >new.log
