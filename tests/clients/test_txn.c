@@ -59,3 +59,15 @@ Test(txn_quotes, elsewhere_are_text, .timeout = 60)
         EXPECT_OUT(&front, values[i]);
     }
 }
+
+Test(txn_quotes, that_begin_a_key_and_never_close_are_text, .timeout = 60)
+{
+    BARE_FRONT(front);
+    cr_assert(
+        front_store(&front, (const char *[]){"--engine", "memory", NULL}));
+    EXPECT_EXIT(&front, 0,
+                KVCTL(&front, "txn", "--if", "version 's-Hertogenbosch = 0",
+                      "--then", "put 's-Hertogenbosch 1"));
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "get", "'s-Hertogenbosch"));
+    EXPECT_OUT(&front, "1");
+}
