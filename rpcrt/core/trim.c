@@ -8,6 +8,11 @@
 #include <malloc.h>
 #include <stdatomic.h>
 
+#ifdef __GLIBC__
+/* A static program may have another malloc(). A strong reference would add glibc's. */
+#pragma weak malloc_trim
+#endif
+
 #define INTERVAL_NS (1000 * RPCRT__MS)
 
 static uint64_t on_timer(void *, uint64_t now_ns);
@@ -77,7 +82,9 @@ on_timer(void *, uint64_t now_ns)
         atomic_store(&heap.peak, recent);
 #ifdef __GLIBC__               /* musl frees its unused pages by itself */
         rpcrt__timers_guard(); /* a large heap takes long */
-        (void)malloc_trim(0);
+        if (malloc_trim != NULL) {
+            (void)malloc_trim(0);
+        }
 #endif
     }
     atomic_store(&heap.is_armed, false);
