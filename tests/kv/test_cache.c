@@ -377,7 +377,7 @@ world_look(struct world *world, unsigned key)
     if (shown[0] == '?') {
         return;
     }
-    cr_assert_eq(shown[0] == '-' ? 0 : shown[0] - '0',
+    cr_assert_eq(shown[0] == '-' ? 0 : (unsigned)(shown[0] - '0'),
                  value_at(world, key, revision), "key %u at revision %llu", key,
                  (unsigned long long)revision);
     cr_assert_geq(revision, world->written[key]);
