@@ -235,18 +235,22 @@ def plan(has_sudo):
 
 
 def allow_sudo():
-    """Let nobody run make with sudo, in a mount namespace with an empty /usr/local and a copy of /etc.
+    """Let nobody run make with sudo, in a mount namespace with an overlay on /usr/local and a copy of /etc.
 
+    The overlay keeps a compiler or CMake that is installed there.
     The copy takes the rule for sudo, and ldconfig's cache. Returns False if we lack the right.
     """
     if os.getuid() != 0 or TOP.startswith('/usr/local/') or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
         return False
     subprocess.run(['sh', '-ec', """
         mount --make-rprivate /
-        mount -t tmpfs -o mode=755 local /usr/local
-        cp -a /etc /usr/local/etc
-        echo 'nobody ALL=(root) NOPASSWD: /usr/bin/make' >>/usr/local/etc/sudoers
-        mount --bind /usr/local/etc /etc"""], check=True)
+        mount -t tmpfs -o mode=755 local /usr/local/src
+        cd /usr/local/src
+        cp -a /etc etc
+        echo 'nobody ALL=(root) NOPASSWD: /usr/bin/make' >>etc/sudoers
+        mount --bind etc /etc
+        mkdir upper work
+        mount -t overlay -o lowerdir=/usr/local,upperdir=upper,workdir=work overlay /usr/local"""], check=True)
     return True
 
 
