@@ -93,6 +93,25 @@ Test(pack, varints_of_every_length)
     }
 }
 
+/* The packer chooses its loop by the previous numbers, so let their sizes change within a list. */
+Test(pack, lists_whose_varints_change_their_length)
+{
+    static int64_t wide[3000];
+    Everything message = SAMPLE__V1__EVERYTHING__INIT;
+
+    message.wide = wide;
+    message.n_wide = sizeof wide / sizeof wide[0];
+    for (unsigned bits = 1; bits <= 64; bits++) {
+        for (size_t i = 0; i < message.n_wide; i++) {
+            const size_t widths[] = {bits, 7, i % 64 + 1, 14, 64};
+
+            wide[i] = (int64_t)(UINT64_C(0x9e3779b97f4a7c15) * i >>
+                                (64 - widths[i / 100 % 5]));
+        }
+        cr_assert(packs_like_protobuf_c(&message.base), "%u", bits);
+    }
+}
+
 /* Runs of every size, so that scratch memory ends in every kind of value. */
 Test(pack, strings_and_arrays_of_every_size)
 {
