@@ -64,7 +64,8 @@ send_message(struct rpcrt__native_connection *connection,
 }
 
 /* Return true if all that waits is less than a full frame of an upload that
- * goes on. No caller waits for those bytes: the stream's reply comes at its end. */
+ * goes on. No caller waits for those bytes: the stream's reply comes at its end.
+ * The rest of a message that has begun doesn't wait, because both sides hold its buffers. */
 static bool
 has_only_small_upload(const struct rpcrt__native_connection *connection)
 {
@@ -78,7 +79,8 @@ has_only_small_upload(const struct rpcrt__native_connection *connection)
     call = RPCRT__ELEMENT(sending->next, struct rpcrt_call, queue);
     return call->streaming && call->attempt.written &&
            !rpcrt__receives_stream(call) && !call->stream->out.closed &&
-           call->stream->out.queued < RPCRT_DATA_FRAME_MAX;
+           call->stream->out.queued < RPCRT_DATA_FRAME_MAX &&
+           rpcrt__outflow_next_cost(&call->stream->out) > 0;
 }
 
 /* Return true if pending frames should wait to be batched with later ones, and

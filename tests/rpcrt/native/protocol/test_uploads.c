@@ -197,6 +197,16 @@ Test(uploads, leave_when_they_fill_a_frame)
     expect_three(&stage);
 }
 
+Test(uploads, keep_back_no_rest_of_a_large_message)
+{
+    STAGE(stage, probe_sum_open);
+    pthread_mutex_lock(&stage.channel->lock);
+    stage.connection->transport_size_max = RPCRT_DATA_FRAME_MAX;
+    pthread_mutex_unlock(&stage.channel->lock);
+    send_step(&stage, RPCRT_DATA_FRAME_MAX + SIZE);
+    cr_assert_not(is_waiting(&stage));
+}
+
 Test(uploads, delay_no_other_call_and_no_cancel)
 {
     static const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
