@@ -4,8 +4,8 @@ usage: crowd.py FOLDER CLIENTS SECONDS     (the folder has the programs of crowd
 
 All clients connect at once, and rest while the server's memory is read. Then each sends a
 message and waits for the reply, again and again, for three times SECONDS. At last the server
-is killed and started again. A fifth as many clients use TLS. The table has the form of
-performance.md; FOLDER/crowd.json has the figures for programs.
+is killed and started again. A fifth as many clients use TLS. The table is in Markdown;
+FOLDER/crowd.json has the figures for programs.
 """
 
 import json
