@@ -123,8 +123,9 @@ Test(link_dial, nobody_there_is_told_by_address, .timeout = 60)
     dial_fails("ipc://rpcrt-test-nobody",
                "connect ipc://rpcrt-test-nobody: no such file; does the server "
                "run, and in this folder?");
-    dial_fails("tcp://no-such-host.invalid:1",
-               "connect tcp://no-such-host.invalid:1: no such address");
+    /* The resolver rejects an empty label itself, so this needs no name server. */
+    dial_fails("tcp://no-such-host..invalid:1",
+               "connect tcp://no-such-host..invalid:1: no such address");
 }
 
 struct dial {
