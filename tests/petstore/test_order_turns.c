@@ -94,6 +94,33 @@ place(void)
     rpcrt_call_free(call);
 }
 
+/* A cart keeps names so that it can tell which pet staff have removed. */
+Test(order_turns, leave_the_other_pets_of_a_cart_their_names)
+{
+    const char *ids[] = {"p1", "p2"};
+    const char *names[] = {"Tom", "Mia"};
+    Petstore__Record__Cart empty = PETSTORE__RECORD__CART__INIT;
+    Petstore__Record__Cart cart = PETSTORE__RECORD__CART__INIT;
+    Petstore__Actors__CartChange change = PETSTORE__ACTORS__CART_CHANGE__INIT;
+    const Petstore__Actors__Done *done;
+    struct common_record record;
+
+    CALL_OF(call, call_new("anna", 20000));
+    cart.pet_ids = ids;
+    cart.pet_names = names;
+    cart.n_pet_ids = cart.n_pet_names = 2;
+    change.before = &empty;
+    change.after = &cart;
+    cr_assert_eq(shop_cart_change(call, &change, &done), RPCRT_OK);
+    cart.n_pet_ids = cart.n_pet_names = 1;
+    cr_assert_eq(shop_cart_ordered(call, &cart, &done), RPCRT_OK);
+    WORK(work, w.shop.store, "test");
+    shop_cart_read(work, "anna", &record);
+    cr_assert_eq(common_read_now(work), RPCRT_OK);
+    cr_assert_eq(shop_cart_of(&record)->n_pet_names, 1);
+    cr_expect_str_eq(shop_cart_of(&record)->pet_names[0], "Mia");
+}
+
 /* Replace the world's server, which started before the actors, with one that uses them. */
 static void
 serve_with_actors(void)

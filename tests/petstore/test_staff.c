@@ -180,6 +180,22 @@ Test(staff, have_a_session_at_each_server_with_the_same_password)
     cr_expect(is_open(&other));
 }
 
+Test(staff, learn_that_a_server_lacks_their_line)
+{
+    const Petstore__V1__GetCartRequest request =
+        PETSTORE__V1__GET_CART_REQUEST__INIT;
+    const Petstore__V1__GetCartReply *reply;
+
+    reload(&shop, WITH_KIM(FIRST));
+    cr_assert_eq(login(&shop, "kim", FIRST), STAFF);
+    CALL_OF(call, shop_call_with(&other, token));
+    expect_refusal(call, RPCRT_UNAUTHENTICATED, "SESSION_UNKNOWN",
+                   petstore_get_cart(call, &request, &reply));
+    cr_expect_not_null(
+        strstr(rpcrt_call_message(call), "'kim' is not in the file"), "%s",
+        rpcrt_call_message(call));
+}
+
 Test(staff, who_left_have_no_session_when_their_line_is_back)
 {
     reload(&shop, WITH_KIM(FIRST));
@@ -249,6 +265,55 @@ Test(staff, are_not_removed_at_a_server_that_lacks_their_line)
     reload(&other, WITH_KIM(FIRST));
     cr_expect_eq(login(&other, "kim", FIRST), STAFF);
     cr_expect_eq(remove_staff("kim"), RPCRT_NOT_FOUND);
+}
+
+/* -- hashes that can't be checked ------------------------------------------ */
+
+static const char *
+too_long_hash(void)
+{
+    static char hash[SHOP_PASSWORD_HASH_SIZE + 1];
+
+    return memset(hash, 'x', SHOP_PASSWORD_HASH_SIZE);
+}
+
+/* Store a record of kim, and expect that a login reports its invalid hash. */
+static void
+expect_data_loss(Petstore__Record__User *user)
+{
+    Petstore__V1__LoginRequest request = PETSTORE__V1__LOGIN_REQUEST__INIT;
+    const Petstore__V1__LoginReply *reply;
+    struct common_record record;
+
+    WORK(work, shop.service.store, NULL);
+    user->name = "kim";
+    cr_assert_eq(shop_user_find(work, "kim", &record), RPCRT_OK);
+    shop_user_put(work, &record, user);
+    cr_assert_eq(common_commit(work), RPCRT_OK);
+    request.user = "kim";
+    request.password = FIRST;
+    expect_code(visitor, RPCRT_DATA_LOSS,
+                petstore_login(visitor, &request, &reply));
+}
+
+Test(staff, stay_out_if_their_revoked_passwords_can_not_be_checked)
+{
+    Petstore__Record__User user = PETSTORE__RECORD__USER__INIT;
+    const char *revoked[] = {too_long_hash()};
+
+    reload(&shop, WITH_KIM(FIRST));
+    user.file_passwords = revoked;
+    user.n_file_passwords = 1;
+    expect_data_loss(&user);
+}
+
+Test(users, are_not_told_that_an_unchecked_password_is_wrong, .init = start,
+     .fini = end, .timeout = 60)
+{
+    Petstore__Record__User user = PETSTORE__RECORD__USER__INIT;
+
+    user.password = too_long_hash();
+    expect_data_loss(&user);
 }
 
 /* -- data of 0.4 ----------------------------------------------------------- */
