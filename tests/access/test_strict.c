@@ -467,6 +467,20 @@ Test(strict, open_ports_for_peers)
     EXPECT_SAID("the actors' token would be sent unencrypted");
 }
 
+/* A prefix that was cut short could be another store's. */
+Test(strict, an_etcd_prefix_that_is_too_long)
+{
+    struct daemon_result result;
+    char prefix[130];
+
+    (void)snprintf(prefix, sizeof prefix, "%0129d", 0);
+    cr_expect_eq(RUN("KVD", "--listen", "tcp://127.0.0.1:0", "--no-auth",
+                     "--engine", "etcd", "--etcd", "unix:/missing",
+                     "--etcd-prefix", prefix, "--check-files"),
+                 2);
+    EXPECT_SAID("--etcd-prefix: expected 1 to 128 bytes");
+}
+
 /* A store has password hashes and orders, so a link without a token isn't harmless. */
 Test(strict, data_for_another_server_in_plain_text)
 {
@@ -486,6 +500,54 @@ Test(strict, data_for_another_server_in_plain_text)
                  1);
     EXPECT_SAID("the data would be sent unencrypted");
     cr_assert_eq(close(fd), 0);
+}
+
+/* Call a method whose request leads through `depth` more types to `field`. */
+static void
+call_nested(const char *far, unsigned depth, const char *field,
+            struct daemon_result *ret_result)
+{
+    char command[400];
+    char name[96];
+    FILE *file;
+
+    (void)snprintf(name, sizeof name, "%s/nested.proto", folder);
+    file = fopen(name, "we");
+    cr_assert_not_null(file);
+    (void)fputs(
+        "syntax = 'proto3'; import public 'rpcrt/v1/options.proto'; service S "
+        "{ rpc Do(M0) returns (M0); }\n",
+        file);
+    for (unsigned i = 0; i < depth; i++) {
+        (void)fprintf(file, "message M%u { M%u next = 1; }\n", i, i + 1);
+    }
+    (void)fprintf(file, "message M%u { %s; }\n", depth, field);
+    cr_assert_eq(fclose(file), 0);
+    (void)snprintf(command, sizeof command,
+                   "protoc -Iidl -I/usr/include -I%s --include_imports "
+                   "-o%s/nested.binpb %s",
+                   folder, folder, name);
+    cr_assert_eq(system(command), 0);
+    (void)snprintf(name, sizeof name, "%s/nested.binpb", folder);
+    daemon_run(
+        "RPCCTL",
+        (const char *[]){far, "--descriptors", name, "call", "Do", "{}", NULL},
+        NULL, ret_result);
+}
+
+static void
+expect_nested_fields_to_stay(const char *far, const char *refusal)
+{
+    struct daemon_result result;
+
+    call_nested(far, 2, "string pin = 1 [(rpcrt.v1.sensitive) = true]",
+                &result);
+    EXPECT_SAID(refusal);
+    call_nested(far, 2, "M0 first = 1", &result);
+    EXPECT_SAID("UNIMPLEMENTED");
+    /* rpcctl searches at most 4096 types, and assumes a secret in the rest. */
+    call_nested(far, 4096, "string pin = 1", &result);
+    EXPECT_SAID(refusal);
 }
 
 /* The key of Load is a sensitive field. `far` and `near` lead to one store, which wants a token. */
@@ -550,6 +612,7 @@ Test(strict, secrets_that_a_tool_would_send_in_plain_text)
                   0);
     EXPECT_SAID(refusal);
     expect_sensitive_fields_to_stay(far, kvd.address, refusal);
+    expect_nested_fields_to_stay(far, refusal);
 
     /* These send no secret, or may. */
     (void)RUN("PETCTL", "--address", far, "list");
