@@ -5,6 +5,11 @@
 
 #include "rpcrt/native/transport/raw.h"
 
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 /* No fault here delays a message by so much; a busy machine may. */
 #define MUCH_MS 5000
 
@@ -69,6 +74,27 @@ Test(proxy_bytes, latencies_of_both_ways_add_up, .timeout = 60)
         ms = echo_ms(call, 10);
     }
     cr_assert_lt(ms, 149, "%d ms without latency", (int)ms);
+}
+
+/* A distant server accepts only when the client's last ACK has reached it. */
+Test(proxy_bytes, a_greeting_waits_for_the_way_to_the_server, .timeout = 60)
+{
+    struct sockaddr_in to = {.sin_family = AF_INET,
+                             .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    int64_t start_ms;
+    char byte;
+
+    PASSAGE(passage, 1, NULL, NULL);
+    cr_assert_geq(fd, 0);
+    passage_set(&passage, "latency-ms=150", NULL);
+    to.sin_port = htons((uint16_t)strtoul(
+        strrchr(proxy_address(passage.proxy), ':') + 1, NULL, 10));
+    start_ms = raw_now_ms();
+    cr_assert_eq(connect(fd, (struct sockaddr *)&to, sizeof(to)), 0);
+    cr_assert_eq(recv(fd, &byte, 1, 0), 1);
+    cr_expect_geq(raw_now_ms() - start_ms, 149);
+    cr_assert_eq(close(fd), 0);
 }
 
 Test(proxy_bytes, jitter_stays_in_its_bounds_and_varies, .timeout = 60)
