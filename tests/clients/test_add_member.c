@@ -23,6 +23,7 @@ static atomic_uint leaderless;  /* this many polls find no leader */
 static atomic_bool is_listed;   /* the leader has the joiner as a member */
 static atomic_bool is_refusing; /* the leader fails GetCluster */
 static atomic_uint catch_up_at; /* the poll after which the joiner votes */
+static atomic_uint remove_at;   /* the poll that removes it; 0: none */
 
 /* What has happened. */
 static atomic_uint joiner_last; /* the last entry in its log */
@@ -62,6 +63,9 @@ leader_get(void *self, struct rpcrt_ctx *ctx,
     if (n_additions > 0 && ++n_polls >= catch_up_at) {
         joiner_last = COMMITTED;
     }
+    if (remove_at > 0 && n_polls >= remove_at) {
+        reply->n_members = 0;
+    }
     /* A follower may not have the joiner's entry yet. */
     if (n_polls > 1 && n_polls <= 1 + leaderless) {
         reply->role = KV__V1__CLUSTER_ROLE__FOLLOWER;
@@ -81,6 +85,14 @@ leader_add(void *self, struct rpcrt_ctx *ctx,
     is_listed = true;
     n_additions++;
     return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "the leader has changed");
+}
+
+static enum rpcrt_code
+leaderless_transfer(void *, struct rpcrt_ctx *ctx,
+                    const Kv__V1__TransferLeadershipRequest *,
+                    Kv__V1__ClusterState *)
+{
+    return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "this member does not lead");
 }
 
 static enum rpcrt_code
@@ -104,7 +116,9 @@ static void
 begin(void)
 {
     static const struct kv_cluster_service stubs[] = {
-        {.get_cluster = leader_get, .add_member = leader_add},
+        {.get_cluster = leader_get,
+         .add_member = leader_add,
+         .transfer_leadership = leaderless_transfer},
         {.get_cluster = joiner_get}};
 
     front_folder(&front);
@@ -151,9 +165,26 @@ Test(add_member, takes_no_followers_word_for_a_removal)
     EXPECT_EXIT(&front, 0, add());
 }
 
+Test(add_member, stops_waiting_for_a_learner_that_is_removed)
+{
+    catch_up_at = 5;
+    remove_at = 2;
+    EXPECT_EXIT(&front, 64 + RPCRT_ABORTED, add());
+    EXPECT_IN(front.result.err, "was removed before it got its vote");
+}
+
 Test(add_member, reports_its_own_error_if_the_leader_then_tells_nothing)
 {
     is_refusing = true;
     EXPECT_EXIT(&front, 64 + RPCRT_UNAVAILABLE, add());
     EXPECT_IN(front.result.err, "the leader has changed");
+}
+
+Test(transfer, says_what_to_do_without_a_leader, .init = begin, .fini = end,
+     .timeout = 120)
+{
+    EXPECT_EXIT(
+        &front, 64 + RPCRT_UNAVAILABLE,
+        KVCTL(&front, "--address", addresses[0], "cluster", "transfer"));
+    EXPECT_IN(front.result.err, "an election needs more than half");
 }

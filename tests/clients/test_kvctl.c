@@ -628,6 +628,7 @@ Test(kvctl, forgets_history_when_told_so, .timeout = 60)
         KVCTL(&front, "watch", "--revision", "3", "--until-revision", "3"));
     EXPECT_EXIT(&front, 64 + RPCRT_OUT_OF_RANGE, KVCTL(&front, "compact", "9"));
     EXPECT_EXIT(&front, 2, KVCTL(&front, "compact", "two"));
+    EXPECT_IN(front.result.err, "'two' is no revision");
     EXPECT_EXIT(&front, 0, KVCTL(&front, "compact", "3", "--json"));
     EXPECT_IN(front.result.out,
               "\"revision\":3,\"oldest_revision\":3,\"wanted_revision\":3}\n");

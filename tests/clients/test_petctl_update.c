@@ -180,6 +180,18 @@ Test(petctl_update, a_row_puts_no_sold_pet_on_sale)
     sold_check(150);
 }
 
+/* The cheapest pet is on the first page, and the search finds it again. */
+Test(petctl_update, a_pet_of_a_large_shop_is_not_its_own_namesake)
+{
+    FRONT(front, true);
+    front_login_staff(&front);
+    add_goldfish(&front, 101);
+    EXPECT_EXIT(&front, 0,
+                import(&front, "id,species,name,price\na,cat,Ida,0.10\n"));
+    EXPECT_EXIT(&front, 0, update(&front, "species,name,price\ncat,Ida,2\n"));
+    EXPECT_IN(front.result.err, "(a) cost 0.10 EUR, and now costs 2.00 EUR");
+}
+
 /* A shop whose list never ends, and which has no pet of any name. */
 static enum rpcrt_code
 list_without_end(void *, struct rpcrt_ctx *ctx,
@@ -208,12 +220,11 @@ add_any(void *, struct rpcrt_ctx *, const Petstore__V1__AddPetRequest *request,
     return RPCRT_OK;
 }
 
-Test(petctl_update, one_row_reads_only_one_page_of_all_pets)
+/* Send a row without an id to a stub, and expect this exit code and text. */
+static void
+expect_of_one_row(const struct petstore_service *service, int exit_code,
+                  const char *text)
 {
-    static const struct petstore_service service = {.add_pet = add_any,
-                                                    .get_pet = get_nothing,
-                                                    .list_pets =
-                                                        list_without_end};
     char address[FRONT_PATH_SIZE];
     struct rpcrt_server *server;
 
@@ -221,10 +232,51 @@ Test(petctl_update, one_row_reads_only_one_page_of_all_pets)
     front_write(&front, "session", "a token\n");
     (void)snprintf(address, sizeof address, "ipc://%s/shop", front.folder);
     cr_assert_eq(rpcrt_server_new(nullptr, &server), RPCRT_OK);
-    cr_assert_eq(petstore_serve(server, &service, nullptr), RPCRT_OK);
+    cr_assert_eq(petstore_serve(server, service, nullptr), RPCRT_OK);
     cr_assert_eq(rpcrt_server_listen(server, address, nullptr), RPCRT_OK);
     cr_assert_eq(setenv("PETCTL_ADDRESS", address, 1), 0);
-    EXPECT_EXIT(&front, 0, update(&front, "species,name,price\ncat,Max,2\n"));
-    EXPECT_IN(front.result.out, "1 is new");
+    EXPECT_EXIT(&front, exit_code,
+                update(&front, "species,name,price\ncat,Max,2\n"));
+    EXPECT_IN(exit_code == 0 ? front.result.out : front.result.err, text);
     rpcrt_server_free(server);
+}
+
+Test(petctl_update, one_row_reads_only_one_page_of_all_pets)
+{
+    static const struct petstore_service service = {.add_pet = add_any,
+                                                    .get_pet = get_nothing,
+                                                    .list_pets =
+                                                        list_without_end};
+
+    expect_of_one_row(&service, 0, "1 is new");
+}
+
+static enum rpcrt_code
+get_failing(void *, struct rpcrt_ctx *ctx, const Petstore__V1__GetPetRequest *,
+            Petstore__V1__GetPetReply *)
+{
+    return rpcrt_ctx_fail(ctx, RPCRT_DATA_LOSS, "a damaged pet");
+}
+
+static enum rpcrt_code
+search_failing(void *, struct rpcrt_ctx *ctx,
+               const Petstore__V1__ListPetsRequest *request,
+               Petstore__V1__ListPetsReply *reply)
+{
+    return request->text[0] == '\0'
+               ? list_without_end(nullptr, ctx, request, reply)
+               : rpcrt_ctx_fail(ctx, RPCRT_DATA_LOSS, "a damaged index");
+}
+
+/* The shop may have the pet already, and would then sell it twice. */
+Test(petctl_update, a_row_is_not_added_if_looking_for_its_pet_fails)
+{
+    struct petstore_service service = {.add_pet = add_any,
+                                       .get_pet = get_failing,
+                                       .list_pets = list_without_end};
+
+    expect_of_one_row(&service, 64 + RPCRT_DATA_LOSS, "a damaged pet");
+    service.get_pet = get_nothing;
+    service.list_pets = search_failing;
+    expect_of_one_row(&service, 64 + RPCRT_DATA_LOSS, "a damaged index");
 }

@@ -167,3 +167,18 @@ Test(completion, offers_commands_and_what_the_server_has, .timeout = 60)
     complete(&desk, "rpcctl load --du");
     EXPECT_OUT(&desk, "--duration\n");
 }
+
+/* With descriptors, rpcctl connects only when it is about to call. */
+Test(token_file, that_is_missing_ends_a_load_or_a_stream, .timeout = 60)
+{
+    DESK(desk, "tcp");
+    EXPECT_EXIT(&desk, 1,
+                RPCCTL(&desk, "--token-file", "/missing", "load", "Echo"));
+    EXPECT_IN(desk.result.err, "/missing");
+    EXPECT_OUT(&desk, "");
+    EXPECT_EXIT(&desk, 1,
+                RPCCTL(&desk, "--token-file", "/missing", "call", "Pour"));
+    EXPECT_IN(desk.result.err, "/missing");
+    cr_expect_str_eq(strchr(desk.result.err, '\n'), "\n", "%s",
+                     desk.result.err);
+}
