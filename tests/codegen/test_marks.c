@@ -165,6 +165,9 @@ Test(marks, give_well_known_files_no_checksum)
         "cd '%s/google/protobuf' && grep -l __abi *.rpc.h",
         plugin, out, out);
     cr_expect_str_eq(result.text, "source_context.rpc.h\n");
+    /* This header keeps the linker from skipping librpcrt, which they need. */
+    run("grep -c rpcrt/api.h '%s/google/protobuf/timestamp.pb-c.h'", out);
+    cr_expect_str_eq(result.text, "1\n");
 }
 
 Test(marks, that_match_nothing_are_errors)
