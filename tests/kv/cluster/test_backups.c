@@ -50,6 +50,21 @@ put(const struct group *group, const char *key)
     cr_assert_eq(result.exit_code, 0, "%s", result.err);
 }
 
+/* On a busy machine an election may come between, so one good try suffices. */
+Test(backups, of_a_healthy_member_have_no_warning, .timeout = 120)
+{
+    struct daemon_result result;
+    bool is_clean = false;
+
+    CLUSTER(group, 1, NULL);
+    put(&group, "a");
+    for (unsigned i = 0; i < 20 && !is_clean; i++) {
+        is_clean = backup(&group, 0, "--", &result) == 0 &&
+                   strstr(result.err, "warning") == NULL;
+    }
+    cr_expect(is_clean, "%s", result.err);
+}
+
 Test(backups, are_new_or_fail, .timeout = 120)
 {
     struct daemon_result result;
