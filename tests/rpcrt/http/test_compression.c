@@ -5,6 +5,7 @@
 #include "http/body.h"
 #include "http/client/http_link.h"
 #include "rpcrt/http/ground.h"
+#include "support/faulty_alloc.h"
 
 #include <rpcrt/interceptor.h>
 #include <stdio.h>
@@ -127,6 +128,28 @@ Test(http_compression, shrinks_small_messages_between_noisy_ones)
             size / 2, "%zu", size);
     }
     http_gzip_free(gzip);
+}
+
+Test(http_compression, fails_cleanly_without_memory)
+{
+    bool added = false;
+
+    faulty_alloc_install();
+    for (unsigned n = 0; !added; n++) {
+        struct http_buffer packed = {};
+        struct http_gzip *gzip;
+
+        faulty_alloc_fail_at(FAULTY_ALLOC_NEVER);
+        gzip = http_gzip_new(true);
+        faulty_alloc_fail_at(n);
+        added = http_gzip_compress(gzip, HTTP_GZIP_IF_IT_SHRINKS, noise, SIZE,
+                                   true, &packed);
+        cr_assert_neq(added, faulty_alloc_failed(), "allocation %u", n);
+        http_gzip_free(gzip);
+        http_buffer_free(&packed);
+        cr_assert_eq(faulty_alloc_live(), 0);
+    }
+    faulty_alloc_remove();
 }
 
 /* -- who asks -------------------------------------------------------------- */

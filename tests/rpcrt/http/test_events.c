@@ -172,6 +172,10 @@ fail_once(uint64_t n)
     faulty_alloc_fail_at(FAULTY_ALLOC_NEVER);
     cr_expect(failed || has_heard(&visitor, FAILURE));
     cr_expect_not(has_heard(&visitor, "[DONE]"));
+    cr_expect(!has_heard(&visitor, "HTTP/1.1 200") ||
+                  !has_heard(&visitor, "\r\n\r\n") ||
+                  has_heard(&visitor, "cache-control: no-store"),
+              "a cache may keep the stream: allocation %u", (unsigned)n);
     cr_expect(!has_heard(&visitor, "\r\n0\r\n\r\n") ||
                   has_heard(&visitor, " }\n\n\r\n0\r\n\r\n"),
               "allocation %u", (unsigned)n);
