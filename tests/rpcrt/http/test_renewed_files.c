@@ -4,6 +4,8 @@
  */
 #include "rpcrt/http/ground.h"
 #include "support/daemon.h"
+#include "support/faulty_alloc.h"
+#include "support/port.h"
 #include "tls/x509/renewal.h"
 
 #include <openssl/pem.h>
@@ -353,6 +355,60 @@ Test(renewed_files, are_reported_if_the_list_has_expired)
 }
 
 /* -- channels -------------------------------------------------------------- */
+
+/* Create a channel that never dials, with its certificate at `path`. */
+static enum rpcrt_code
+channel_new(struct rpcrt_channel **ret_channel)
+{
+    struct rpcrt_tls own, client;
+    char address[64];
+
+    bed_tls(&own, &client);
+    client.cert_file = path;
+    (void)snprintf(address, sizeof address, "grpcs://127.0.0.1:%u",
+                   port_number(port_refusing()));
+    cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
+    return rpcrt_channel_new(
+        address, &(struct rpcrt_channel_options){.tls = &client}, ret_channel);
+}
+
+Test(renewed_files, are_named_if_a_channel_misses_its_certificate)
+{
+    struct rpcrt_channel *channel;
+
+    cr_assert_neq(channel_new(&channel), RPCRT_OK);
+    cr_expect_not_null(strstr(rpcrt_last_error(), path));
+    install("client.pem", "");
+    cr_assert_eq(channel_new(&channel), RPCRT_OK);
+    cr_assert_eq(unlink(path), 0);
+    cr_expect_neq(rpcrt_channel_reload_tls(channel), RPCRT_OK);
+    cr_expect_not_null(strstr(rpcrt_last_error(), path));
+    rpcrt_channel_free(channel);
+}
+
+/* A channel that can't read a certificate's names might take another client's. */
+Test(renewed_files, fail_a_channels_check_without_memory)
+{
+    struct rpcrt_channel *channel;
+    bool failed = true;
+
+    install("client.pem", "");
+    faulty_alloc_install();
+    cr_assert_eq(channel_new(&channel), RPCRT_OK);
+    for (unsigned n = 0; failed; n++) {
+        enum rpcrt_code code;
+
+        faulty_alloc_fail_at(n);
+        code = rpcrt_channel_check_tls(channel);
+        failed = faulty_alloc_failed();
+        faulty_alloc_fail_at(FAULTY_ALLOC_NEVER);
+        cr_expect_eq(code, failed ? RPCRT_RESOURCE_EXHAUSTED : RPCRT_OK,
+                     "allocation %u: %s", n, rpcrt_last_error());
+    }
+    rpcrt_channel_free(channel);
+    cr_assert_eq(faulty_alloc_live(), 0);
+    faulty_alloc_remove();
+}
 
 Test(renewed_files, cause_no_warning_if_a_channel_takes_them)
 {

@@ -7,7 +7,7 @@
 
 #include <criterion/criterion.h>
 #include <errno.h>
-#include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #define N_CERTS 40u
 
@@ -109,6 +109,48 @@ Test(issuers, the_signatures_that_choose_one_are_counted)
     X509_STORE_CTX_free(check);
     X509_free(roots[0]);
     X509_free(roots[1]);
+}
+
+/* Make a certificate whose own key has the id `own`, and its issuer's `issuer`. */
+static X509 *
+with_key_ids(uint8_t own, uint8_t issuer)
+{
+    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+    ASN1_OCTET_STRING *id = ASN1_OCTET_STRING_new();
+    X509 *cert = X509_new();
+
+    cr_assert(ASN1_OCTET_STRING_set(id, &own, 1) &&
+              X509_add1_ext_i2d(cert, NID_subject_key_identifier, id, 0, 0) ==
+                  1 &&
+              ASN1_OCTET_STRING_set(id, &issuer, 1) &&
+              X509_add1_ext_i2d(cert, NID_authority_key_identifier,
+                                &(AUTHORITY_KEYID){.keyid = id}, 0, 0) == 1);
+    cr_assert(X509_set_version(cert, X509_VERSION_3) == 1 &&
+              X509_set_pubkey(cert, key) == 1 &&
+              X509_gmtime_adj(X509_getm_notBefore(cert), 0) != NULL &&
+              X509_gmtime_adj(X509_getm_notAfter(cert), 0) != NULL &&
+              X509_sign(cert, key, NULL) > 0);
+    ASN1_OCTET_STRING_free(id);
+    EVP_PKEY_free(key);
+    return cert;
+}
+
+/* A CA keeps its name when it gets a new key. Ids need none of the counted signatures. */
+Test(issuers, of_one_name_are_told_apart_by_their_key_ids)
+{
+    struct http_issuer_checks checks = {.n_trusted = 1};
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    X509 *old_ca = with_key_ids(1, 1), *new_ca = with_key_ids(2, 2);
+    X509 *cert = with_key_ids(3, 2);
+
+    cr_assert(X509_STORE_CTX_set_app_data(check, &checks));
+    cr_expect_not(http_openssl_is_issuer(check, cert, old_ca));
+    cr_expect(http_openssl_is_issuer(check, cert, new_ca));
+    cr_expect_eq(checks.n_trusted, 1);
+    X509_STORE_CTX_free(check);
+    X509_free(cert);
+    X509_free(new_ca);
+    X509_free(old_ca);
 }
 
 /* By default OpenSSL can't sign with MD4 either, so relabel a signature. */
