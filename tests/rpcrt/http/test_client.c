@@ -3,6 +3,7 @@
  * speak no gRPC at all: each call ends as it should, and the next one works.
  */
 #include "http/fields.h"
+#include "rpcrt/http/hear.h"
 #include "rpcrt/http/host.h"
 #include "support/stream.h"
 #include "text/phrases.h"
@@ -299,6 +300,27 @@ Test(http_client, pages_are_told_by_their_status, .timeout = 60)
     }
     expect_more(&host, &client);
     visitor_leave(&client);
+}
+
+/* A part of the authority would look like a wrong name. */
+Test(http_client, a_hint_that_does_not_fit_is_left_out, .timeout = 60)
+{
+    char name[251] = "";
+    struct rpcrt_call *call;
+
+    memset(name, 'a', sizeof name - 1);
+    HOST_AS(host, "connect",
+            &(struct rpcrt_channel_options){.authority = name});
+    call = host_ask(&host);
+    ACCEPTED_CLIENT(client, &host);
+    cr_assert(hear_request(&client, "\r\n\r\n"));
+    visitor_say(&client,
+                "HTTP/1.1 404 Not Found\r\ncontent-length: 200\r\n\r\n%200s",
+                "no such page");
+    cr_assert_eq(rpcrt_call_wait(call, -1), RPCRT_OK);
+    cr_expect_null(
+        strstr(rpcrt_call_message(call), RPCRT__SAYS_OTHER_AUTHORITY));
+    host_expect(call, RPCRT_UNIMPLEMENTED, "no such page");
 }
 
 Test(http_client, a_server_that_is_silent_may_speak_no_http2, .timeout = 60)

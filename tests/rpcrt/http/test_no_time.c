@@ -117,6 +117,25 @@ Test(http_no_time, a_timeout_of_zero_is_refused)
     await_refused(&ground, "DEADLINE_EXCEEDED", 4);
 }
 
+/* DEADLINE_EXCEEDED would hide the client's mistake. */
+Test(http_no_time, a_malformed_timeout_is_an_invalid_argument)
+{
+    struct answer answer;
+
+    GROUND(ground, &options);
+    H2_VISITOR(visitor, &ground);
+    open_call(&visitor, 1, "application/grpc", "5s");
+    cr_assert(h2_send(&visitor, H2_DATA, H2_END_STREAM, 1, "\0\0\0\0\0", 5));
+    h2_expect(&visitor, 1, 200, &answer);
+    cr_expect_str_eq(answer_field(&answer, "grpc-status"), "3");
+    cr_expect_not_null(strstr(answer.head, "grpc-timeout is not a time: 5s"));
+    open_call(&visitor, 3, "application/json", "1.5");
+    cr_assert(h2_send(&visitor, H2_DATA, H2_END_STREAM, 3, "{}", 2));
+    h2_expect(&visitor, 3, 400, &answer);
+    cr_expect_not_null(strstr(answer.body, "number of milliseconds: 1.5"));
+    cr_expect_eq(ground.probe.n_counted, 0);
+}
+
 Test(http_no_time, a_timeout_counts_from_the_headers)
 {
     GROUND(ground, &options);

@@ -694,6 +694,24 @@ Test(otlp, names_the_server_in_a_clients_span, .timeout = 60)
     cr_assert_eq(count(&collector, port), 2);
 }
 
+Test(otlp, names_no_server_without_a_single_host, .timeout = 60)
+{
+    static const struct rpcrt_span spans[] = {
+        {.method = "/a.B/C", .peer = "inproc://shop"},
+        {.method = "/a.B/C", .peer = "tcp://127.0.0.1:1,tcp://127.0.0.1:2"}};
+    struct collector collector;
+
+    collector_open(&collector, "", OPTIONS(0));
+    for (size_t i = 0; i < sizeof spans / sizeof spans[0]; i++) {
+        rpcrt_otlp_span(collector.otlp, &spans[i]);
+        request_take(&collector);
+        respond(&collector, ACCEPTED);
+        cr_expect_eq(count(&collector, "rpc.method"), 1);
+        cr_expect_eq(count(&collector, "server.address"), 0);
+    }
+    (void)collector_close(&collector);
+}
+
 /* Make kvd serve one call with up to two more flags, and check whether it exports. */
 static void
 expect_kvd_export(struct collector *collector, const char *flag,

@@ -200,3 +200,37 @@ Test(probes, have_only_metadata_that_a_gateway_can_pass_on)
     }
     rpcrt_health_free(health);
 }
+
+static enum rpcrt_code
+offer_download(void *, struct rpcrt_ctx *ctx)
+{
+    n_calls++;
+    return rpcrt_ctx_set_header(ctx, "content-disposition", "attachment", 10);
+}
+
+static void
+add_downloads(struct rpcrt_server *server)
+{
+    static const struct rpcrt_server_interceptor offer = {.begin =
+                                                              offer_download};
+
+    add_pages(server);
+    cr_assert_eq(rpcrt_server_add_interceptor(server, &offer), RPCRT_OK);
+}
+
+/* The header describes the call's reply, which is not the probe's body. */
+Test(probes, get_no_reserved_header_of_the_health_call)
+{
+    struct answer answer;
+
+    {
+        GROUND(ground, &(struct ground_options){.before = add_downloads});
+        VISITOR(visitor, &ground);
+        visitor_say(&visitor,
+                    "GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n");
+        visitor_expect(&visitor, 200, &answer);
+        cr_expect_eq(n_calls, 1);
+        cr_expect_null(answer_field(&answer, "content-disposition"));
+    }
+    rpcrt_health_free(health);
+}
