@@ -409,6 +409,26 @@ Test(bad_client, reaches_nothing_of_another_session, .timeout = 60)
     ground_check(&ground);
 }
 
+/* Messages wait for a missing one only within session_bytes_max. */
+Test(bad_client, that_sends_too_much_after_a_gap_is_cut_off, .timeout = 60)
+{
+    static const uint8_t request[40000];
+    const struct rpcrt_server_options options = {.session_bytes_max = 65536};
+
+    GROUND_WITH(ground, "tcp", &options);
+    peer_open(&ground.liar, ground.bed.address, K);
+    ground.liar.seq++;
+    for (uint64_t call = 2; call <= 3; call++) {
+        struct bytes message = peer_message(&ground.liar, 1);
+
+        put_call(&message, call, COUNT, 0, request, sizeof request);
+        cr_assert(peer_send(&ground.liar, &message));
+    }
+    expect_goaway(&ground.liar, RPCRT_RESOURCE_EXHAUSTED, "after a gap",
+                  "ahead of a message that is missing");
+    ground_check(&ground);
+}
+
 Test(bad_client, that_leaves_a_gap_runs_nothing_after_it, .timeout = 60)
 {
     struct bytes message;

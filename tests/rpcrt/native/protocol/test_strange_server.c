@@ -5,6 +5,9 @@
 #include "rpcrt/native/protocol/lies.h"
 #include "rpcrt/native/transport/raw.h"
 
+#include <stdio.h>
+#include <string.h>
+
 /* A server that takes two requests at once gets no third. */
 struct few {
     atomic_uint n_requests;
@@ -73,6 +76,56 @@ Test(strange_server, may_take_fewer_contexts, .timeout = 60)
     while (atomic_load(&n_done) == 0) {
         nap_ms(1);
     }
+}
+
+/* The argument of lie_next(). */
+struct next_lie {
+    _Atomic(const struct draft *) draft;
+};
+
+/* A server may grant a window before it learns that the call has ended. */
+Test(strange_server, may_grant_a_window_to_a_call_that_has_ended, .timeout = 60)
+{
+    static const struct draft late =
+        FRAMES(FRAME(DATA, START | END, 0, 0, REPLY),
+               FRAME(WINDOW, 0, 0, 0, "\1\0\0\0"));
+    struct next_lie next = {&late};
+
+    HOST(host, lie_next, &next);
+    CHANNEL(channel, host.address, NULL);
+    CALL(call, channel);
+    expect_tofu(call, "nothing");
+    expect_tofu(call, "a late window");
+    cr_expect_eq(host.n_connections, 1);
+}
+
+static char last_line[1024];
+
+static void
+keep_line(void *, enum rpcrt_log_level, const char *line)
+{
+    (void)snprintf(last_line, sizeof last_line, "%s", line);
+}
+
+/* The call succeeds, so the log may be the only place where anyone sees it. */
+Test(strange_server, that_takes_bad_text_leaves_a_warning_in_the_log,
+     .timeout = 60)
+{
+    struct rpcrt_logger logger = {.fn = keep_line, .level = RPCRT_LOG_INFO};
+    const struct rpcrt_client_interceptor called = rpcrt_logger_client(&logger);
+    Probe__V1__FailRequest request = PROBE__V1__FAIL_REQUEST__INIT;
+    const Probe__V1__EchoReply *reply;
+    struct next_lie next = {NULL};
+
+    HOST(host, lie_next, &next);
+    CHANNEL(channel, host.address, NULL);
+    cr_assert_eq(rpcrt_channel_add_interceptor(channel, &called), RPCRT_OK);
+    CALL(call, channel);
+    expect_ok(call, probe_fail(call, &request, &reply));
+    cr_expect_null(strstr(last_line, "msg="), "%s", last_line);
+    request.text = "caf\xe9";
+    expect_ok(call, probe_fail(call, &request, &reply));
+    cr_expect_not_null(strstr(last_line, "request.text"), "%s", last_line);
 }
 
 /* -- silence --------------------------------------------------------------- */
