@@ -1,6 +1,7 @@
 /*
  * Load shedding, limits and probes while handlers hang, and afterwards.
  */
+#include "core/clock.h"
 #include "rpcrt/server/incident/ward.h"
 
 #include <poll.h>
@@ -52,6 +53,25 @@ EACH_PROTOCOL(shedding, goes_on_while_all_workers_hang)
     AWAIT(ward_stats().calls_running == 0);
     cr_expect_eq(RUN(.method = QUICK), RPCRT_OK);
     ward_close();
+}
+
+/* The log takes ten lines a second, so that a flood doesn't fill the disk. */
+Test(shedding, logs_only_a_few_of_its_calls, .timeout = 120)
+{
+    const uint64_t began_ns = rpcrt__now_ns();
+
+    ward_open(&(struct ward_plan){
+        .scheme = "tcp", .options = {.workers_max = 2, .queue_target_ms = 20}});
+    start_many(HANG, 2);
+    AWAIT(ward.n_blocked == 2);
+    start_many(QUICK, 100);
+    AWAIT(ward.n_done == 101);
+    cr_expect_eq(ward_counted(QUICK, RPCRT_RESOURCE_EXHAUSTED), 100);
+    ward_close();
+    const uint64_t seconds = (rpcrt__now_ns() - began_ns) / (1000 * RPCRT__MS);
+
+    cr_expect_leq(ward_lines("call:", "RESOURCE_EXHAUSTED", ""),
+                  10 * (seconds + 1));
 }
 
 static atomic_uint n_ending;

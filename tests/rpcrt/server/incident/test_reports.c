@@ -3,6 +3,8 @@
  */
 #include "rpcrt/server/incident/ward.h"
 
+#include "server/sessions/session.h"
+
 #include <rpcrt/metrics.h>
 #include <string.h>
 
@@ -23,6 +25,7 @@ EACH_PROTOCOL(reports, show_a_timeout_while_the_handler_hangs)
     AWAIT(ward_lines("own:", "Hang", "code=OK") == 1);
     cr_expect_eq(ward_metric("rpcrt_server_calls_total", "Hang"), 1);
     cr_expect_eq(ward_lines("call:", "Hang", ""), 1);
+    cr_expect_eq(ward_lines("log:", "handler failed", ""), 0);
     ward_close();
 }
 
@@ -298,4 +301,80 @@ Test(reports, treat_changed_copies_as_the_programs_own, .timeout = 120)
     ward_close();
     cr_expect_eq(n_own_ends, 1);
     cr_expect_eq(n_own_lines, 1);
+}
+
+/* -- what is left out ------------------------------------------------------ */
+
+static enum rpcrt_code
+reject_quick(void *, struct rpcrt_ctx *ctx)
+{
+    return strcmp(rpcrt_ctx_method(ctx), ward_methods[QUICK].path) == 0
+               ? RPCRT_PERMISSION_DENIED
+               : RPCRT_OK;
+}
+
+static void
+add_warnings_behind_a_gate(struct rpcrt_server *server)
+{
+    static struct rpcrt_logger logger = {.fn = count_line,
+                                         .level = RPCRT_LOG_WARNING};
+    const struct rpcrt_server_interceptor chain[] = {
+        {.begin = reject_quick}, rpcrt_logger_server(&logger)};
+
+    for (unsigned i = 0; i < 2; i++) {
+        cr_assert_eq(rpcrt_server_add_interceptor(server, &chain[i]), RPCRT_OK);
+    }
+}
+
+Test(reports, leave_out_calls_below_the_loggers_level, .timeout = 120)
+{
+    ward_open(&(struct ward_plan){
+        .scheme = "tcp", .before_listening = add_warnings_behind_a_gate});
+    cr_assert_eq(RUN(.method = INLINE), RPCRT_OK);
+    cr_assert_eq(RUN(.method = BREAK), RPCRT_INTERNAL);
+    ward_close();
+    cr_expect_eq(n_own_lines, 1);
+}
+
+/* The ward's own logger is in front of the gate. */
+Test(reports, leave_out_what_an_earlier_interceptor_rejects, .timeout = 120)
+{
+    ward_open(&(struct ward_plan){
+        .scheme = "tcp", .before_listening = add_warnings_behind_a_gate});
+    n_own_lines = 0;
+    cr_assert_eq(RUN(.method = QUICK), RPCRT_PERMISSION_DENIED);
+    ward_close();
+    cr_expect_eq(ward_lines("call:", "Quick", "PERMISSION_DENIED"), 1);
+    cr_expect_eq(n_own_lines, 0);
+}
+
+/* -- a late timer ---------------------------------------------------------- */
+
+/* Let the deadline pass without the server's timer noticing it. */
+static enum rpcrt_code
+expire(void *, struct rpcrt_ctx *ctx, enum rpcrt_code code, const char *)
+{
+    if (strcmp(rpcrt_ctx_method(ctx), ward_methods[QUICK].path) == 0) {
+        pthread_mutex_lock(&ctx->session->lock);
+        ctx->parent.deadline_ns = ctx->input.started_ns;
+        pthread_mutex_unlock(&ctx->session->lock);
+    }
+    return code;
+}
+
+static void
+add_expiry(struct rpcrt_server *server)
+{
+    cr_assert_eq(rpcrt_server_on_status(server, expire, NULL), RPCRT_OK);
+}
+
+/* A client doesn't wait for a reply that is ready only after the deadline. */
+Test(reports, show_a_timeout_even_if_the_timer_is_late, .timeout = 120)
+{
+    ward_open(
+        &(struct ward_plan){.scheme = "tcp", .before_listening = add_expiry});
+    (void)RUN(.method = QUICK);
+    AWAIT(ward_metric("rpcrt_server_calls_total", "Quick") == 1);
+    cr_expect_eq(ward_counted(QUICK, RPCRT_DEADLINE_EXCEEDED), 1);
+    ward_close();
 }
