@@ -382,6 +382,23 @@ Test(stalls, without_a_channel_are_logged_once, .timeout = 60)
     cr_expect_eq(n_lines, 1u);
 }
 
+Test(stalls, at_a_process_without_the_secret_name_the_remedy, .timeout = 60)
+{
+    MEMORY_STORE(stack, "inproc");
+
+    n_released = 1;
+    NODE_WITH(node, stack_address(stack, STACK_KV), &judged);
+    NODE_WITH(other, stack_address(stack, STACK_KV), &judged);
+    (void)find_account(&node, false, away);
+    shorten_patience(&node);
+    atomic_store(&other.actors->secret, "");
+    send_away(&node);
+    while (n_lines == 0) {
+        bed_sleep_ms(10);
+    }
+    expect_in_line("the same store and system name");
+}
+
 /* A process that is starting denies access until it has read the secret. One that stops
  * is unavailable until the others have its actors. */
 Test(stalls, of_a_restart_are_not_logged, .timeout = 60)
