@@ -377,6 +377,29 @@ Test(columns, a_row_of_any_size_leaves_its_neighbours_alone)
     }
 }
 
+/* The name nearly fills the slot, and then only fixed numbers or only long varints follow. */
+Test(columns, a_row_that_outgrows_its_slot_by_numbers_spoils_no_other)
+{
+    Sample__V1__Everything fixed = SAMPLE__V1__EVERYTHING__INIT;
+    Sample__V1__Everything varints = SAMPLE__V1__EVERYTHING__INIT;
+
+    fixed.precise = fixed.real = 1;
+    fixed.sf64 = fixed.sf32 = -1;
+    fixed.f64 = fixed.f32 = 1;
+    varints.i64 = varints.i32 = -1;
+    varints.s64 = INT64_MIN;
+    varints.u64 = UINT64_MAX;
+    use_rows_of(&sample__v1__everything__descriptor);
+    draw_rows(N_ROWS);
+    for (size_t size = 200; size < 260; size++) {
+        fixed.name = varints.name = text_of(size);
+        list[N_ROWS - 3] = (void *)&fixed;
+        cr_assert(encoders_agree(), "%zu bytes and fixed numbers", size);
+        list[N_ROWS - 3] = (void *)&varints;
+        cr_assert(encoders_agree(), "%zu bytes and varints", size);
+    }
+}
+
 /* The footer moves the rows against the end of the scratch memory. */
 Test(columns, memory_can_end_in_any_row)
 {

@@ -520,6 +520,27 @@ Test(copy, at_an_arenas_limit_says_so_and_returns_the_memory)
     cr_assert_eq(copies.size, 0);
 }
 
+/* The message fits into the arena's block, but its array of unknown fields doesn't. */
+Test(copy, that_fails_keeps_what_the_arena_held_before)
+{
+    static ProtobufCMessageUnknownField unknown[1000];
+    Sample__V1__Node node = SAMPLE__V1__NODE__INIT;
+    const void *earlier = rpcrt__arena_alloc(&copies, 100);
+    ProtobufCMessage *copy;
+
+    for (size_t i = 0; i < 1000; i++) {
+        unknown[i] = (ProtobufCMessageUnknownField){
+            8, PROTOBUF_C_WIRE_TYPE_VARINT, 1, new_text("\x01")};
+    }
+    node.base.unknown_fields = unknown;
+    node.base.n_unknown_fields = 1000;
+    copies.size_max = copies.size;
+    cr_assert_eq(
+        rpcrt__message_copy(&node.base, &copies.allocator, &error, &copy),
+        RPCRT_RESOURCE_EXHAUSTED);
+    cr_assert(rpcrt__arena_holds(&copies, earlier));
+}
+
 Test(copy, stops_below_100_levels_and_at_a_cycle)
 {
     Sample__V1__Node nodes[RPCRT_MESSAGE_DEPTH_MAX + 2];

@@ -3,6 +3,7 @@
  */
 #include "core/arena.h"
 #include "support/decoders.pb-c.h"
+#include "support/faulty_alloc.h"
 #include "support/plain.h"
 #include "support/random_message.h"
 #include "support/sample.pb-c.h"
@@ -17,6 +18,8 @@
 #include <rpcrt/pack.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #define EVERYTHING (&sample__v1__everything__descriptor)
 #define NODE (&sample__v1__node__descriptor)
@@ -255,6 +258,87 @@ Test(decoders, a_large_request_leaves_the_rest_of_the_arena)
     cr_assert_not_null(rpcrt__arena_alloc(&arena, 5 * n * sizeof(int32_t)));
 }
 
+/* A list that grows looks ahead, to count its elements. The page after the input is unreadable. */
+Test(decoders, a_list_that_is_cut_anywhere_is_not_read_past_its_end)
+{
+    static const char *const units[] = {
+        "\x1a\x00\x1a\x04\x0a\x02xy",        /* children */
+        "\xf0\x01\x7f\xf0\x01\xff\xff\x01"}; /* loose */
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    uint8_t *pages = mmap(NULL, 2 * page, PROT_READ | PROT_WRITE,
+                          MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+    cr_assert_neq(pages, MAP_FAILED);
+    cr_assert_eq(mprotect(pages + page, page, PROT_NONE), 0);
+    for (size_t i = 0; i < 2; i++) {
+        for (size_t size = 1; size <= 100; size++) {
+            uint8_t *bytes = pages + page - size;
+            ProtobufCMessage *message;
+            struct rpcrt__error error;
+
+            for (size_t at = 0; at < size; at++) {
+                bytes[at] = (uint8_t)units[i][at % 8];
+            }
+            cr_assert_eq(
+                rpcrt__decode_message(i == 0 ? NODE : EVERYTHING, bytes, size,
+                                      &arena.allocator, &message, &error),
+                size % 8 == 0 || size % 8 == 2 + i ? RPCRT_OK
+                                                   : RPCRT_INVALID_ARGUMENT,
+                "list %zu, %zu bytes", i, size);
+        }
+    }
+    cr_assert_eq(munmap(pages, 2 * page), 0);
+}
+
+Test(decoders, an_arenas_limit_may_fall_on_the_start_of_a_list)
+{
+    ProtobufCMessage *message = NULL;
+    struct rpcrt__error error;
+
+    for (arena.size_max = 0; message == NULL; arena.size_max++) {
+        rpcrt__arena_reset(&arena);
+        cr_assert_eq(rpcrt__decode_message(NODE, BYTES("\x1a\x00"),
+                                           &arena.allocator, &message, &error),
+                     RPCRT_OK);
+    }
+    cr_assert_eq(((Sample__V1__Node *)message)->n_children, 1);
+}
+
+/* The general decoder notes each part of a message, on the heap if there are many. */
+Test(decoders, merging_many_parts_leaks_nothing)
+{
+    const size_t size = 2000;
+    ProtobufCMessage *message = NULL;
+    struct rpcrt__error error;
+
+    for (size_t at = 0; at < size; at += 2) {
+        input[at] = 0x12; /* left {} */
+    }
+    faulty_alloc_install();
+    cr_assert_eq(
+        rpcrt__decode_replacing(NODE, input, size, NULL, &message, &error),
+        RPCRT_OK);
+    cr_expect_gt(faulty_alloc_count(), 0);
+    cr_expect_eq(faulty_alloc_live(), 0);
+    protobuf_c_message_free_unpacked(message, NULL);
+}
+
+/* By this cause, a server knows when to suggest its option replace_zeros. */
+Test(decoders, tell_a_zero_byte_from_invalid_utf8)
+{
+    ProtobufCMessage *message;
+    struct rpcrt__error error;
+
+    cr_assert_eq(rpcrt__decode_message(NODE, BYTES("\x0a\x01\x00"), NULL,
+                                       &message, &error),
+                 RPCRT_INVALID_ARGUMENT);
+    cr_expect_eq(error.cause, RPCRT__CAUSE_ZERO);
+    cr_assert_eq(rpcrt__decode_message(NODE, BYTES("\x0a\x01\xff"), NULL,
+                                       &message, &error),
+                 RPCRT_INVALID_ARGUMENT);
+    cr_expect_neq(error.cause, RPCRT__CAUSE_ZERO);
+}
+
 /* -- maps ------------------------------------------------------------------ */
 
 #define COUNT(key, value) "\x0a\x04\x08" key "\x10" value
@@ -428,8 +512,8 @@ Test(decoders, a_map_is_not_returned_with_unchecked_keys)
         input[at] = 0x0a; /* counts {} */
     }
     rpcrt_set_allocator(&(struct rpcrt_allocator){.alloc = refuse});
-    /* With `number` in the middle, the general decoder gets the map. */
-    for (int i = 0; i < 2; i++, input[size / 2] = 0x28) {
+    /* With `number` after the first entry, the fast decoder gives up before it compares keys. */
+    for (int i = 0; i < 2; i++, input[2] = 0x28) {
         cr_assert_eq(
             rpcrt__decode_message(TABLES, input, size, NULL, &message, &error),
             RPCRT_OK);
