@@ -4,8 +4,10 @@
  */
 #include "editions/shapes.pb-c.h"
 #include "support/faulty_alloc.h"
+#include "support/json.pb-c.h"
 #include "support/sample.pb-c.h"
 #include "support/sample2.pb-c.h"
+#include "support/table.pb-c.h"
 
 #include <criterion/criterion.h>
 #include <pthread.h>
@@ -141,6 +143,40 @@ Test(builder_cache, remembers_no_mistake_as_a_field)
     }
 }
 
+Test(builder_cache, refuses_a_path_through_a_list_and_bytes_without_data)
+{
+    const ProtobufCBinaryData missing = {.len = 1};
+
+    for (int round = 0; round < 2; round++) {
+        Sample__V1__Everything all = SAMPLE__V1__EVERYTHING__INIT;
+
+        RPCRT_SET(b, &all, blobs->len, 1);
+        expect_mistake("can't build blobs->len: wrong macro for this field");
+        RPCRT_SET(b, &all, data, missing);
+        expect_mistake("can't build data: the value is NULL");
+        cr_assert(all.n_blobs == 0 && all.data.len == 0);
+    }
+}
+
+static void
+put_number(Sample__Json__Maps *maps)
+{
+    RPCRT_PUT(b, maps, i32, 1, 2);
+}
+
+/* The table's list is at the map's offset, but its rows have no keys. */
+Test(builder_cache, puts_no_entry_into_a_list_of_another_type)
+{
+    Table__Table table = TABLE__TABLE__INIT;
+
+    for (int round = 0; round < 2; round++) {
+        put_number((void *)&table);
+        expect_mistake("can't build i32: wrong macro for this field");
+        cr_assert_eq(table.n_rows, 0);
+        put_number(RPCRT_NEW(b, sample__json__maps));
+    }
+}
+
 static void
 set_secret(Sample__V1__Everything *all)
 {
@@ -261,6 +297,22 @@ Test(builder_cache, keeps_a_list_whole_if_memory_runs_out)
     }
     cr_assert_eq(old.n_loose, (size_t)n - 1);
     cr_assert_eq(old.loose[n - 2], n - 2);
+}
+
+Test(builder_cache, keeps_a_oneof_and_a_map_whole_if_memory_runs_out)
+{
+    Sample__V1__Everything all = SAMPLE__V1__EVERYTHING__INIT;
+    Sample__Json__Maps maps = SAMPLE__JSON__MAPS__INIT;
+
+    RPCRT_SET(b, &all, number_choice, 7);
+    faulty_alloc_fail_from(0);
+    RPCRT_SET(b, &all, node_choice->leaf, 1);
+    cr_assert_eq(rpcrt_builder_check(b), RPCRT_RESOURCE_EXHAUSTED);
+    cr_assert_eq(RPCRT_GET(&all, number_choice), 7);
+    rpcrt_builder_reset(b);
+    put_number(&maps);
+    cr_assert_eq(rpcrt_builder_check(b), RPCRT_RESOURCE_EXHAUSTED);
+    cr_assert_eq(maps.n_i32, 0);
 }
 
 static pthread_barrier_t start;

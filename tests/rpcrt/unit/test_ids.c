@@ -2,10 +2,12 @@
  * The ids of traces and calls differ between keys, threads and processes.
  */
 #include "core/ids.h"
+#include "support/kernel.h"
 
 #include <criterion/criterion.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -44,7 +46,8 @@ expect_unique(uint64_t *ids, size_t n)
     cr_assert_eq(n_repeated, 0, "%zu ids are repeated", n_repeated);
 }
 
-Test(ids, differ_between_threads)
+static void
+expect_unique_in_threads(void)
 {
     static uint64_t ids[4 * N_IDS];
     pthread_t threads[4];
@@ -57,6 +60,18 @@ Test(ids, differ_between_threads)
         cr_assert_eq(pthread_join(threads[i], NULL), 0);
     }
     expect_unique(ids, 4 * N_IDS);
+}
+
+Test(ids, differ_between_threads)
+{
+    expect_unique_in_threads();
+}
+
+/* Without the kernel's random numbers, all threads would have the same key. */
+Test(ids, differ_between_threads_without_getrandom)
+{
+    kernel_remove(SYS_getrandom);
+    expect_unique_in_threads();
 }
 
 /* Sampling takes an id modulo a number, so no bit may follow a count. */

@@ -170,6 +170,55 @@ Test(json_print, the_last_of_equal_keys_wins_in_a_map_of_any_size)
     }
 }
 
+struct budget {
+    unsigned n_left; /* the allocations before the one that fails */
+    unsigned n_live;
+};
+
+static void *
+alloc_in_budget(void *arg, size_t size)
+{
+    struct budget *budget = arg;
+
+    if (budget->n_left-- == 0) {
+        return NULL;
+    }
+    budget->n_live++;
+    return malloc(size);
+}
+
+static void
+free_in_budget(void *arg, void *block)
+{
+    ((struct budget *)arg)->n_live -= block != NULL;
+    free(block);
+}
+
+/* Finding the last entry with each key takes memory from the caller's allocator. */
+Test(json_print, duplicate_keys_leak_nothing_and_may_run_out_of_memory)
+{
+    struct budget budget = {};
+    ProtobufCAllocator allocator = {alloc_in_budget, free_in_budget, &budget};
+    const struct rpcrt_json_options options = {.allocator = &allocator};
+    Sample__Json__Maps__I32Entry entry = SAMPLE__JSON__MAPS__I32_ENTRY__INIT;
+    Sample__Json__Maps__I32Entry *entries[] = {&entry, &entry};
+    Sample__Json__Maps maps = SAMPLE__JSON__MAPS__INIT;
+    enum rpcrt_code code = RPCRT_RESOURCE_EXHAUSTED;
+    char *text = NULL;
+
+    maps.i32 = entries;
+    maps.n_i32 = 2;
+    for (unsigned n = 0; code == RPCRT_RESOURCE_EXHAUSTED; n++) {
+        budget.n_left = n;
+        code = rpcrt_json_print(&maps.base, &support_json_proto, &options,
+                                &text, NULL, NULL);
+        cr_assert_eq(budget.n_live, code == RPCRT_OK ? 1u : 0u);
+    }
+    cr_assert_eq(code, RPCRT_OK);
+    cr_expect_str_eq(text, "{\"i32\":{\"0\":0}}");
+    free(text);
+}
+
 /* -- half-set oneofs ------------------------------------------------------- */
 
 /* Expect `text` as the JSON or the error, both from the plan and with
@@ -192,6 +241,24 @@ expect_printed(const void *message, const ProtobufCFieldDescriptor *field,
                            text);
         free(json);
     }
+}
+
+/* An HTTP rule's response_body prints one field. It must not show another case's value. */
+Test(json_print, a_single_field_that_is_not_set_is_null)
+{
+    const ProtobufCMessageDescriptor *type =
+        &sample__json__presence__descriptor;
+    Sample__Json__Presence presence = SAMPLE__JSON__PRESENCE__INIT;
+
+    presence.either_case = SAMPLE__JSON__PRESENCE__EITHER_NOTHING;
+    expect_printed(
+        &presence,
+        protobuf_c_message_descriptor_get_field_by_name(type, "number"),
+        RPCRT_OK, "null");
+    expect_printed(
+        &presence,
+        protobuf_c_message_descriptor_get_field_by_name(type, "count"),
+        RPCRT_OK, "null");
 }
 
 #define IS_NULL " is NULL, though its oneof says that it is set"

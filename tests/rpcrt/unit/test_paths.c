@@ -3,6 +3,7 @@
  * what must not compile, C++, and CODE_SIZE.
  */
 #include "editions/shapes.pb-c.h"
+#include "support/json.pb-c.h"
 #include "support/sample.pb-c.h"
 #include "support/sample2.pb-c.h"
 
@@ -98,6 +99,16 @@ Test(paths, null_string_in_a_oneof_or_required_field_reads_as_empty)
     all.name_choice = NULL;
     cr_assert_str_eq(RPCRT_GET(&all, name_choice), "");
     cr_assert_str_eq(RPCRT_GET(&old, id), "");
+}
+
+Test(paths, reach_a_field_that_is_named_like_a_keyword)
+{
+    RPCRT_AUTO all = RPCRT_NEW(b, sample__json__all);
+
+    RPCRT_SET(b, all, names->delete_, 7);
+    cr_assert_eq(rpcrt_builder_check(b), RPCRT_OK, "%s", rpcrt_last_error());
+    cr_assert_eq(all->names->delete_, 7);
+    cr_assert_eq(RPCRT_GET(all, names->delete_), 7);
 }
 
 Test(paths, proto2_gives_declared_defaults)

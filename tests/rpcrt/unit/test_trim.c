@@ -5,6 +5,7 @@
 #include "core/blocks.h"
 #include "core/executor.h"
 #include "core/leftover.h"
+#include "core/stack.h"
 #include "core/timer.h"
 #include "core/trim.h"
 
@@ -89,6 +90,14 @@ Test(trim, an_idle_worker_returns_its_stack_and_keeps_its_variables)
     }
     run_on_worker();
     cr_expect_eq(n_runs_seen, 2);
+}
+
+/* The memory below a coroutine's stack may belong to anything, so it must not be wiped. */
+Test(trim, finds_no_dead_stack_below_a_coroutine)
+{
+    static char stack[4096];
+
+    cr_expect_eq(rpcrt__stack_below(stack + sizeof stack / 2).size, 0);
 }
 
 /* -- the timer ------------------------------------------------------------- */
