@@ -67,7 +67,9 @@ Test(txn_quotes, that_begin_a_key_and_never_close_are_text, .timeout = 60)
         front_store(&front, (const char *[]){"--engine", "memory", NULL}));
     EXPECT_EXIT(&front, 0,
                 KVCTL(&front, "txn", "--if", "version 's-Hertogenbosch = 0",
-                      "--then", "put 's-Hertogenbosch 1"));
+                      "--then", "put 's-Hertogenbosch it's"));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "get", "'s-Hertogenbosch"));
-    EXPECT_OUT(&front, "1");
+    EXPECT_OUT(&front, "it's");
+    EXPECT_EXIT(&front, 0,
+                KVCTL(&front, "txn", "--then", "del 's-a --to 's-b"));
 }
