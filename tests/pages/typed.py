@@ -237,7 +237,7 @@ def plan(has_sudo):
 def allow_sudo():
     """Let nobody run make with sudo, in a mount namespace with an overlay on /usr/local and a copy of /etc.
 
-    The overlay keeps a compiler or CMake that is installed there.
+    The overlay keeps a compiler or CMake that is installed there, but hides an earlier kvd.
     The copy takes the rule for sudo, and ldconfig's cache. Returns False if we lack the right.
     """
     if os.getuid() != 0 or TOP.startswith('/usr/local/') or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
@@ -250,7 +250,8 @@ def allow_sudo():
         echo 'nobody ALL=(root) NOPASSWD: /usr/bin/make' >>etc/sudoers
         mount --bind etc /etc
         mkdir upper work
-        mount -t overlay -o lowerdir=/usr/local,upperdir=upper,workdir=work overlay /usr/local"""], check=True)
+        mount -t overlay -o lowerdir=/usr/local,upperdir=upper,workdir=work overlay /usr/local
+        rm -f /usr/local/bin/kvd"""], check=True)
     return True
 
 

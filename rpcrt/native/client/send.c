@@ -65,7 +65,7 @@ send_message(struct rpcrt__native_connection *connection,
 
 /* Return true if all that waits is less than a full frame of an upload that
  * goes on. No caller waits for those bytes: the stream's reply comes at its end.
- * The rest of a message that has begun doesn't wait, because both sides hold its buffers. */
+ * The rest of a message that has begun doesn't wait, because both sides hold buffers for it. */
 static bool
 has_only_small_upload(const struct rpcrt__native_connection *connection)
 {
