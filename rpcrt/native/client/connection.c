@@ -11,7 +11,7 @@
 static const struct rpcrt__native_connection *
 view_of(const struct rpcrt__connection *base)
 {
-    return (const struct rpcrt__native_connection *)base;
+    return (const struct rpcrt__native_connection *)(const void *)base;
 }
 
 /* -- life cycle ------------------------------------------------------------ */

@@ -16,7 +16,7 @@ native_of(struct rpcrt__session *base)
 static const struct rpcrt__native_session *
 const_native_of(const struct rpcrt__session *base)
 {
-    return (const struct rpcrt__native_session *)base;
+    return (const struct rpcrt__native_session *)(const void *)base;
 }
 
 /* -- the transport --------------------------------------------------------- */
