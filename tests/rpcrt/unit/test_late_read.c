@@ -63,13 +63,23 @@ run(const char *source, const char *options, char *told, size_t size)
     FILE *out;
     size_t n;
 
+    compiler = compiler != NULL ? compiler : "cc";
+    /* Debian has clang's sanitizers in a separate package. */
+    (void)snprintf(command, sizeof command,
+                   "echo 'int main(void) { return 0; }' | "
+                   "%s -fsanitize=address -x c -o /dev/null - 2>/dev/null",
+                   compiler);
+    out = popen(command, "w");
+    cr_assert_not_null(out);
+    if (pclose(out) != 0) {
+        cr_skip_test("the compiler has no AddressSanitizer");
+    }
     cr_assert_not_null(mkdtemp(folder));
     (void)snprintf(command, sizeof command,
                    "%s -g -fsanitize=address -Irpcrt -Irpcrt/include "
                    "-Ibuild/gen -x c -o %s/late - -x none %s/obj/runtime.a "
                    "-lprotobuf-c -lpthread -ldl -lgcov 2>&1",
-                   compiler != NULL ? compiler : "cc", folder,
-                   built != NULL ? built : "build/release");
+                   compiler, folder, built != NULL ? built : "build/release");
     out = popen(command, "w");
     cr_assert_not_null(out);
     cr_assert_geq(fputs(source, out), 0);

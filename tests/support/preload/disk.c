@@ -166,6 +166,14 @@ open(const char *path, int flags, ...)
     return fd;
 }
 
+/* With clang and a recent glibc, _FORTIFY_SOURCE calls this for every open() without a mode. */
+OURS int __open_2(const char *path, int flags);
+OURS int
+__open_2(const char *path, int flags)
+{
+    return open(path, flags, 0);
+}
+
 /* The C library's own mkstemp() doesn't call this open(). */
 OURS int
 mkstemp(char *path)
