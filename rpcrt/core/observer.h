@@ -7,20 +7,18 @@
 #define RPCRT_CORE_OBSERVER_H
 
 #include "core/error.h"
+#include "text/phrases.h"
 #include <rpcrt/interceptor.h>
 #include <rpcrt/trace.h>
 
 /* The method's name in the record of a call to an unknown method. */
 #define RPCRT__OTHER_METHOD "other"
 
-/* The message of a call that a graceful shutdown rejects or ends. */
-#define RPCRT__SHUTTING_DOWN "the server is shutting down"
-
-/* Set `error` to that refusal, and return its code. */
+/* Set `error` for a call that a graceful shutdown rejects or ends, and return its code. */
 static inline enum rpcrt_code
 rpcrt__error_shutdown(struct rpcrt__error *error)
 {
-    (void)rpcrt__error_set(error, RPCRT_UNAVAILABLE, RPCRT__SHUTTING_DOWN);
+    (void)rpcrt__error_set(error, RPCRT_UNAVAILABLE, RPCRT__SAYS_SHUTTING_DOWN);
     error->cause = RPCRT__CAUSE_SHUTDOWN;
     return error->code;
 }

@@ -39,11 +39,16 @@ served_level(const struct rpcrt__outcome *outcome)
                : rpcrt_code_level(outcome->record.code);
 }
 
-/* Return the outcome for a record from a program that wraps a logger. */
+/* Return the outcome for a record from a program that wraps a logger. A refusal's
+ * message is the library's own, and may end with a count of the lines left out. */
 static struct rpcrt__outcome
 outcome_of(struct rpcrt_ctx *ctx, const struct rpcrt_call_record *record)
 {
-    bool is_shutdown = ctx != NULL && rpcrt__ctx_met_shutdown(ctx);
+    bool is_shutdown =
+        ctx != NULL ? rpcrt__ctx_met_shutdown(ctx)
+                    : record->code == RPCRT_UNAVAILABLE &&
+                          strncmp(record->message, RPCRT__SAYS_SHUTTING_DOWN,
+                                  strlen(RPCRT__SAYS_SHUTTING_DOWN)) == 0;
 
     return (struct rpcrt__outcome){.record = *record,
                                    .cause = is_shutdown ? RPCRT__CAUSE_SHUTDOWN

@@ -31,6 +31,11 @@
 #define RPCRT__SAYS_MAILBOX_IS_FULL                                            \
     "the mailbox is full (mailbox_max, mailbox_bytes_max)"
 
+/* -- handed back by a program ---------------------------------------------- */
+
+/* A refusal has no context, so a logger that a program wraps gets only its record. */
+#define RPCRT__SAYS_SHUTTING_DOWN "the server is shutting down"
+
 /* -- a channel's own errors ------------------------------------------------ */
 
 /* The tools see these through the public API, and add the name of the flag that helps. */

@@ -99,7 +99,7 @@ wait_result(struct rpcrt_ctx *ctx)
                                 code == RPCRT_CANCELLED ? RPCRT__CLIENT_LEFT
                                                         : RPCRT__TIMED_OUT);
     }
-    (void)rpcrt__ctx_error(ctx, code, RPCRT__SHUTTING_DOWN);
+    (void)rpcrt__ctx_error(ctx, code, RPCRT__SAYS_SHUTTING_DOWN);
     ctx->result.cause = RPCRT__CAUSE_SHUTDOWN;
     return code;
 }

@@ -528,7 +528,8 @@ rpcrt__idempotency_begin(struct rpcrt_ctx *ctx)
     (void)evict_for(ctx->server, now_ns, 0, 0);
     node = rpcrt__idmap_find(&idempotency->entries, id);
     if (idempotency->closed) {
-        action = reject(ctx, RPCRT_UNAVAILABLE, false, RPCRT__SHUTTING_DOWN);
+        action =
+            reject(ctx, RPCRT_UNAVAILABLE, false, RPCRT__SAYS_SHUTTING_DOWN);
     } else if (node == NULL) {
         action = add(ctx, id, key_entry, now_ns);
     } else {

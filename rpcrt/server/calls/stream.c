@@ -470,7 +470,7 @@ wait_on_loop(struct rpcrt__stream *stream)
     rpcrt__run_time_out(ctx);
     rpcrt__deferred_init(&deferred);
     if (!rpcrt__stream_abort(stream, &why, &deferred)) {
-        rpcrt__session_abort(ctx->session, RPCRT__SHUTTING_DOWN);
+        rpcrt__session_abort(ctx->session, RPCRT__SAYS_SHUTTING_DOWN);
     }
     pump_and_unlock(ctx, &deferred);
     lock(ctx);

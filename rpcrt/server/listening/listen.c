@@ -170,7 +170,7 @@ rpcrt_server_adopt(struct rpcrt_server *server, const char *address, int fd)
     }
     if (atomic_load(&server->draining)) {
         return rpcrt__fail(RPCRT_FAILED_PRECONDITION, "adopt at %s: %s",
-                           address, RPCRT__SHUTTING_DOWN);
+                           address, RPCRT__SAYS_SHUTTING_DOWN);
     }
     why = rpcrt__descriptor_check_connected(fd);
     if (why != NULL) {

@@ -178,7 +178,7 @@ rpcrt__session_goaway(struct rpcrt__session *session,
 {
     pthread_mutex_lock(&session->lock);
     if (session->state == RPCRT__SESSION_UP) {
-        if (session->protocol->go_away(session, RPCRT__SHUTTING_DOWN)) {
+        if (session->protocol->go_away(session, RPCRT__SAYS_SHUTTING_DOWN)) {
             rpcrt__session_send(session, deferred);
         } else {
             rpcrt__session_abort(session, "no memory for a goaway");

@@ -27,6 +27,16 @@ expect_information(void *, enum rpcrt_log_level level, const char *line)
 }
 
 static void
+call_logger(void *, struct rpcrt_ctx *ctx,
+            const struct rpcrt_call_record *record)
+{
+    struct rpcrt_logger logger = {.fn = expect_information,
+                                  .level = RPCRT_LOG_INFO};
+
+    rpcrt_logger_server(&logger).end(&logger, ctx, record);
+}
+
+static void
 add_interceptors(struct rpcrt_server *server)
 {
     static struct rpcrt_logger logger = {.fn = expect_information,
@@ -37,6 +47,7 @@ add_interceptors(struct rpcrt_server *server)
     for (unsigned i = 0; i < 2; i++) {
         cr_assert_eq(rpcrt_server_add_interceptor(server, &chain[i]), RPCRT_OK);
     }
+    cr_assert_eq(rpcrt_server_add_logger(server, call_logger, NULL), RPCRT_OK);
 }
 
 static void *
@@ -62,7 +73,7 @@ EACH_PROTOCOL(shutdown, logs_its_refusals_as_information)
     AWAIT(rpcrt_ctx_draining(last_call));
     call = ward.calls[ward.n_calls++] = bed_call(ward.relayed, BED_TIMEOUT_MS);
     rpcrt_call_open(call, &ward_methods[TICK], &request.base);
-    AWAIT(n_refusals == 1);
+    AWAIT(n_refusals == 2); /* a line from each logger */
     cr_expect_eq(ward_stats().calls_refused, 1);
     ward.relay.allowed[RELAY_DOWN] = LLONG_MAX;
     ward_release();
@@ -81,16 +92,6 @@ leave_at_drain(void *, struct rpcrt_ctx *ctx)
     last_call = ctx;
     AWAIT(rpcrt_ctx_draining(ctx));
     return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "closing time");
-}
-
-static void
-call_logger(void *, struct rpcrt_ctx *ctx,
-            const struct rpcrt_call_record *record)
-{
-    struct rpcrt_logger logger = {.fn = expect_information,
-                                  .level = RPCRT_LOG_INFO};
-
-    rpcrt_logger_server(&logger).end(&logger, ctx, record);
 }
 
 static void
