@@ -379,16 +379,18 @@ CONTRACT(watch_tells_the_largest_transaction)
 
 CONTRACT(watch_begins_at_any_revision_that_is_kept)
 {
-    uint64_t first = keeping_put(c, "a", "1");
     struct view all = view_of(c);
     struct view some = view_of(c);
     struct view next = view_of(c);
     uint64_t last;
 
+    /* A watch on etcd also reads the revision before its first. Don't let that be the
+     * last rule's 10,000 deletes, which take a busy etcd seconds to send. */
+    keeping_put(c, "a", "0");
+    all.request.revision = keeping_put(c, "a", "1");
     keeping_put(c, "a", "2");
     some.request.revision = keeping_put(c, "a", "3");
     last = keeping_put(c, "a", "4");
-    all.request.revision = first;
     next.request.revision = last + 1;
     begin(&all);
     begin(&some);

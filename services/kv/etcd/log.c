@@ -324,8 +324,9 @@ change_next(struct kvs_etcd *etcd, struct etcd_cursor *cursor, bool expected,
             return code == RPCRT_LATER && expected
                        ? common_error_set(
                              ret_error, RPCRT_UNAVAILABLE,
-                             "%.150s tells no changes",
-                             rpcrt_channel_address(etcd->peer.channel))
+                             "etcd at %.150s has sent no change for %d s",
+                             rpcrt_channel_address(etcd->peer.channel),
+                             CHANGE_TIMEOUT_MS / 1000)
                        : code;
         }
         message = cursor->message->events[cursor->n_read++]->kv;
