@@ -72,4 +72,7 @@ Test(txn_quotes, that_begin_a_key_and_never_close_are_text, .timeout = 60)
     EXPECT_OUT(&front, "it's");
     EXPECT_EXIT(&front, 0,
                 KVCTL(&front, "txn", "--then", "del 's-a --to 's-b"));
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "txn", "--then", "put ' quote"));
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "get", "'"));
+    EXPECT_OUT(&front, "quote");
 }
