@@ -46,7 +46,7 @@ outcome_of(struct rpcrt_ctx *ctx, const struct rpcrt_call_record *record)
 {
     bool is_shutdown =
         ctx != NULL ? rpcrt__ctx_met_shutdown(ctx)
-                    : record->code == RPCRT_UNAVAILABLE &&
+                    : record->message != NULL &&
                           strncmp(record->message, RPCRT__SAYS_SHUTTING_DOWN,
                                   strlen(RPCRT__SAYS_SHUTTING_DOWN)) == 0;
 

@@ -1,7 +1,7 @@
 /*
  * The parts of the library's error messages that code searches for, because no code, origin
  * or reason tells it the cause. Writer and reader share each constant. Inside the library,
- * use enum rpcrt__error_cause instead.
+ * use enum rpcrt__error_cause wherever it reaches the reader.
  */
 #ifndef RPCRT_TEXT_PHRASES_H
 #define RPCRT_TEXT_PHRASES_H
@@ -31,7 +31,7 @@
 #define RPCRT__SAYS_MAILBOX_IS_FULL                                            \
     "the mailbox is full (mailbox_max, mailbox_bytes_max)"
 
-/* -- handed back by a program ---------------------------------------------- */
+/* -- read by a wrapped logger ---------------------------------------------- */
 
 /* A refusal has no context, so a logger that a program wraps gets only its record. */
 #define RPCRT__SAYS_SHUTTING_DOWN "the server is shutting down"
