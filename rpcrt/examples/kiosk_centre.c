@@ -17,7 +17,8 @@ listen_for_kiosk(void)
     socklen_t size = sizeof own;
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
 
-    if (bind(fd, (struct sockaddr *)&own, size) != 0 || listen(fd, 1) != 0 ||
+    if (fd < 0 || bind(fd, (struct sockaddr *)&own, size) != 0 ||
+        listen(fd, 1) != 0 ||
         getsockname(fd, (struct sockaddr *)&own, &size) != 0) {
         return -1;
     }

@@ -160,12 +160,15 @@ rpcrt__unix_listen(const char *name, bool abstract, mode_t mode)
     bool bound;
     int error;
 
+    if (fd < 0) {
+        return -1;
+    }
     /* bind() creates the file with the socket's mode, less the umask. chmod() alone comes too late:
      * a connect() may pass the permission check before it, and finish after listen(). */
-    if (fd >= 0 && !abstract && mode != 0) {
+    if (!abstract && mode != 0) {
         (void)fchmod(fd, mode);
     }
-    bound = fd >= 0 && bind(fd, (struct sockaddr *)&address, size) == 0;
+    bound = bind(fd, (struct sockaddr *)&address, size) == 0;
     if (!bound && !abstract && errno == EADDRINUSE) {
         bound = remove_if_stale(name) &&
                 bind(fd, (struct sockaddr *)&address, size) == 0;

@@ -159,10 +159,12 @@ fd_set_readable(const struct rpcrt_queue *queue, bool readable)
     if (queue->fd < 0) {
         return;
     }
+    /* NOLINTBEGIN(*.BlockInCriticalSection): the eventfd is nonblocking */
     do {
         done = readable ? write(queue->fd, &count, sizeof count)
                         : read(queue->fd, &count, sizeof count);
     } while (done < 0 && errno == EINTR);
+    /* NOLINTEND(*.BlockInCriticalSection) */
 }
 
 enum rpcrt_code

@@ -23,7 +23,7 @@ run(void *arg)
     (void)end->dial(parts.host, parts.port, dialer->stop, &end->dial_options,
                     &dialer->why, &dialer->fd);
     atomic_store(&dialer->is_done, true);
-    http_loop_wake(link->loops, link->peer, 0);
+    http_loop_wake(link->loops, link->peer, RPCRT__WAKE_NO_FLAG);
     return NULL;
 }
 

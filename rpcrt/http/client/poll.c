@@ -96,7 +96,7 @@ http_link_poll(void *arg)
         }
         http_loop_leave(conn->loop);
     } else {
-        http_loop_wake(link->loops, link->peer, 0);
+        http_loop_wake(link->loops, link->peer, RPCRT__WAKE_NO_FLAG);
     }
     return polls;
 }

@@ -108,6 +108,7 @@ struct rpcrt__server_calls {
 
 /* The reasons for which a server wakes a connection. */
 enum rpcrt__wake_flag {
+    RPCRT__WAKE_NO_FLAG = 0,
     RPCRT__WAKE_OUTPUT = 1u << 0, /* calls have output */
     RPCRT__WAKE_PING = 1u << 1,   /* send a keepalive ping */
     RPCRT__WAKE_DRAIN = 1u << 2,  /* accept no new calls */

@@ -469,6 +469,7 @@ call_back(struct rpcrt__session *session, struct rpcrt__callback *callback,
         callback->state = RPCRT__CALLBACK_IDLE;
     }
     pthread_cond_broadcast(&session->notified);
+    /* NOLINTNEXTLINE(*.StackAddressEscape): only a running callback uses it */
     return !abandoned;
 }
 

@@ -433,6 +433,7 @@ rpcrt__turns_enter_one(struct rpcrt_ctx *ctx)
 
     rpcrt__list_init(&tasks);
     rpcrt__list_append(&tasks, &ctx->task.node);
+    /* NOLINTNEXTLINE(*.StackAddressEscape): this empties the list */
     rpcrt__turns_enter(ctx->server, &tasks);
 }
 

@@ -210,5 +210,6 @@ rpcrt__session_send_reply(struct rpcrt_ctx *ctx)
 
     rpcrt__list_init(&replies);
     rpcrt__list_append(&replies, &ctx->task.node);
+    /* NOLINTNEXTLINE(*.StackAddressEscape): this empties the list */
     rpcrt__session_send_replies(ctx->session, &replies, false);
 }
