@@ -167,7 +167,7 @@ carrier_receive(struct rpcrt__server_carrier *carrier)
     if (!rpcrt__in_use_enter(&link->in_use)) {
         return;
     }
-    carrier->sending = false;
+    carrier->job = RPCRT__RECEIVING;
     atomic_fetch_add(&link->receiving, 1);
     nng_ctx_recv(link->slots[carrier->slot].ctx, carrier->aio);
     rpcrt__in_use_leave(&link->in_use);
@@ -301,8 +301,14 @@ carrier_done(void *arg)
     unsigned slot = carrier->slot;
     int rv = nng_aio_result(carrier->aio);
     nng_msg *msg = rpcrt__aio_take_msg(carrier->aio);
-    if (carrier->sending) {
+    if (carrier->job == RPCRT__SENDING) {
         carrier_sent(carrier, rv, msg);
+        return;
+    }
+    if (carrier->job == RPCRT__CLOSING) {
+        rpcrt__server_link_pipe_event(carrier->pipe, NNG_PIPE_EV_REM_POST,
+                                      link);
+        carrier_release(carrier);
         return;
     }
     /* Release the carrier before lowering the count, so that a replacement slot
@@ -332,7 +338,7 @@ rpcrt__server_link_reply(struct rpcrt__server_link *link, unsigned slot,
     carrier = carrier_take(link);
     if (carrier != NULL) {
         carrier->slot = slot;
-        carrier->sending = true;
+        carrier->job = RPCRT__SENDING;
         carrier->sender = sender;
         nng_aio_set_msg(carrier->aio, rpcrt__msg_to_nng(msg));
         (void)rpcrt__nng_send(link->slots[slot].ctx, carrier->aio, NULL);
@@ -348,12 +354,33 @@ rpcrt__server_link_reply(struct rpcrt__server_link *link, unsigned slot,
     rpcrt__in_use_leave(&link->in_use);
 }
 
+/* Report a closed pipe after a second, unless nng has done so by then. The
+ * distribution's nng reports all pipes on one thread, which can hang for good
+ * if a pipe is closed in the middle of a message. The session would then stay
+ * for ever, and hold up a drain. Does nothing if out of memory. The caller must
+ * have entered link->in_use. */
+static void
+report_later([[maybe_unused]] struct rpcrt__server_link *link,
+             [[maybe_unused]] nng_pipe pipe)
+{
+#ifdef RPCRT__NNG_STOCK
+    struct rpcrt__server_carrier *carrier = carrier_take(link);
+
+    if (carrier != nullptr) {
+        carrier->job = RPCRT__CLOSING;
+        carrier->pipe = pipe;
+        nng_sleep_aio(1000, carrier->aio);
+    }
+#endif
+}
+
 void
 rpcrt__server_link_disconnect(struct rpcrt__server_link *link, uint32_t peer)
 {
     nng_pipe pipe = {.id = peer};
     if (rpcrt__in_use_enter(&link->in_use)) {
         (void)nng_pipe_close(pipe);
+        report_later(link, pipe);
         rpcrt__in_use_leave(&link->in_use);
     }
 }

@@ -40,15 +40,18 @@ struct rpcrt__server_slot {
     };
 };
 
-/* An aio, which receives or sends for one slot at a time. */
+/* An aio, which receives or sends for one slot at a time, or times the closing
+ * of a connection. */
 struct rpcrt__server_carrier {
     struct rpcrt__server_link *link;
     struct rpcrt__server_carrier *next;       /* in link->carriers */
-    struct rpcrt__server_carrier *next_spare; /* in link->spare, while it has no
-                                                 slot */
+    struct rpcrt__server_carrier *next_spare; /* in link->spare, while unused */
     nng_aio *aio;
-    unsigned slot;
-    bool sending; /* false: it is receiving */
+    enum { RPCRT__RECEIVING, RPCRT__SENDING, RPCRT__CLOSING } job;
+    union {
+        unsigned slot;
+        nng_pipe pipe; /* if `job` is RPCRT__CLOSING */
+    };
     void *sender; /* the argument for on_sent() */
 };
 

@@ -7,9 +7,10 @@
  * Such a build has these limits:
  *
  *   - TLS handshakes have no queue and no time limit.
- *   - A server doesn't notice every client that leaves. Once a connection has
- *     ended in the middle of a message, it and later ones can keep their memory
- *     and descriptors until the process ends.
+ *   - Once a connection has ended in the middle of a message, it and later ones
+ *     can keep their memory and descriptors until the process ends. A server
+ *     then notices that a client has left only when its keepalive fails, after
+ *     about 30 s by default.
  *   - A callback that blocks, or frees a native channel or server, can hold up
  *     the clean-up of all native connections. A free then takes a second, and
  *     leaves the rest to a background thread. It still hangs if that thread
